@@ -137,6 +137,7 @@ export const REASONS = [
   'client-id-unknown',
   'sequence-too-old',
   'too-many-client-ids',
+  'records-lost',
 ] as const;
 
 /** Why a request was refused; one of REASONS. */

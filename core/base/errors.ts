@@ -58,11 +58,19 @@ export class UnavailableError extends BrambleError {
   }
 }
 
+/** The offsets of records that are damaged on every server: from `from` up to, but not including, `to`. */
+export interface LostRecords {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** A server responded with a nonzero code. The operation did not take effect. */
 export class RefusedError extends BrambleError {
   override readonly name = 'RefusedError';
   /** True if the operation needed a lock that the caller has lost. The error is then a LockLostError, too. */
   isLockLost = false;
+  /** With the reason `records-lost`: which records. A reader can continue at `lost.to`. */
+  declare readonly lost?: LostRecords;
   constructor(message: string, code: Code, reason: Reason) {
     super(`${message} (code ${code}: ${codeRow(code).meaning})`, { code, reason, definite: true });
     accounts.set(this, message);

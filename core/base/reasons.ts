@@ -161,8 +161,12 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Stop the work that the lock protects, and acquire it again.',
   ),
   damaged: row(
-    'The server cannot read the records, or their checksum is wrong.',
-    'Read from another server. The server’s log names the damaged file.',
+    'The records are damaged on the server, and no other server has given it a copy before the timeout.',
+    'Start the servers that are down. `bramble status` shows the damage.',
+  ),
+  'records-lost': row(
+    'The records are damaged on every server.',
+    'Continue after them, at the offset that the error names. `bramble status` gives the commands that save the other records.',
   ),
   'too-many-grants': row(
     'The session or the cluster holds and awaits the maximum number of locks.',

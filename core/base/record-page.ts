@@ -11,6 +11,16 @@ export interface RecordPage {
   readonly times: readonly number[];
 }
 
+/** Consecutive records in the form that they have on every server's disk (storage/records/format.ts). */
+export interface RecordRun {
+  /** The first record's offset, and the total size and the chain of all records before it. */
+  readonly before: { readonly ordinal: number; readonly bytes: number; readonly chain: number };
+  readonly count: number;
+  /** The records' index entries, which have their boundaries, checksums and times. */
+  readonly entries: Uint8Array;
+  readonly data: Uint8Array;
+}
+
 /** One record of a log. */
 export interface TimedRecord {
   /** The record's content. */

@@ -349,9 +349,15 @@ export const NO_SPACE_RETRY_MS = 10_000;
  */
 export const CLOSE_FILES_MS = 1_000;
 /**
- * The pause between two steps of the background scrubber. It then reads 10 MB/s, a tenth of an SD card's throughput.
+ * The shortest pause between two steps of a check of the disk, which then reads 10 MB/s. A slower disk gets longer ones.
  */
 export const SCRUB_PAUSE_MS = 100;
+/** A server checks its disk after each start, and then at this interval. */
+export const DISK_CHECK_EVERY_MS = 7 * 86_400_000;
+/** How long a server waits for the other members' copies of damaged records, and for its next attempt. */
+export const REPAIR_RETRY_MS = 1_000;
+/** The members are asked for lost records again at this interval, and when one of them restarts. */
+export const LOST_RETRY_MS = 600_000;
 
 // --- relations -------------------------------------------------------------------------------------------------------
 

@@ -43,6 +43,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
   const samples: MetricSample[] = [
     ...input.samples,
     ...replica.peers.metrics(),
+    ...replica.repair.metrics(),
     ['election_timeout_ms', raft.electionTimeoutMs],
     ['lasting_sync_ms', raft.health.syncMs],
     ['cluster_version', raft.configuration.version],

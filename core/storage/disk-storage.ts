@@ -4,13 +4,14 @@
  *   identity    the storage id, created with the directory
  *   lock        identifies the process that has the directory open (directory/directory-lock.ts)
  *   locked      the file that the kernel keeps locked for that process
+ *   checks      what the checks of this disk have found (integrity/checks-file.ts)
  *   reserve     space reserved for a full disk (space.ts)
  *   wal/        the write-ahead log, or WAL (wal/format.ts)
  *   snapshots/  the newest snapshot (snapshot-file.ts)
  *   store/      the logs' segments and their indexes, by log id (records/format.ts)
  *   files/      the logs' records by name, for users (records/links.ts, records/file-names.ts)
  *
- * Opening a directory first reads and verifies everything. Until that succeeds, it writes only the lock and, in a new
+ * Opening a directory first reads and verifies everything but the records. Until that succeeds, it writes only the lock and, in a new
  * directory, the initial files.
  */
 
@@ -22,11 +23,15 @@ import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
 import { readContents } from './directory/contents.ts';
 import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts';
-import { openIdentity } from './directory/identity.ts';
+import { identityFile, openIdentity, writeIdentity } from './directory/identity.ts';
 import { assertNoForeignFiles } from './directory/ownership.ts';
 import { quarantine } from './directory/quarantine.ts';
+import { isFailedRead } from './fs/damaged-files.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './fs/file-system.ts';
 import type { HandleCache } from './fs/handle-cache.ts';
+import { type Checks, readChecks } from './integrity/checks-file.ts';
+import { DiskIntegrity, type OwnFiles } from './integrity/disk-integrity.ts';
+import type { KnownBytes } from './integrity/scrubber.ts';
 import type {
   DiskSpace,
   Durable,
@@ -69,17 +74,16 @@ export interface StorageOptions {
   /** The size of the reserve file. Space counts as low when less than this is free. */
   readonly reserveBytes?: number;
   readonly fileSystem: FileSystem;
-  /** Records beyond this many bytes are verified against their index in the background instead of at startup. */
-  readonly verifyBytesMax?: number;
-  /** With more logs than this, all files are verified and repaired in the background instead of at startup. */
+  /** With more logs than this, the effects of a crash on their files are undone in the background. */
   readonly logsCheckedMax?: number;
-  /** True if other servers have replicas. Corrupt data is then quarantined, and the server starts empty. */
+  /** True if other servers have replicas. A corrupt WAL, snapshot or identity then has all data quarantined. */
   readonly setsDamageAside?: boolean;
   /** True if the caller reads `recovered.backlog`. A large state and a long log then stay on the disk until it does. */
   readonly streams?: boolean;
 }
 
-class DiskStorage implements Storage {
+class DiskStorage implements Storage, OwnFiles {
+  readonly integrity: DiskIntegrity;
   recovered: Recovered;
   readonly isRepairDeferred: boolean;
   readonly spool: SpoolFile;
@@ -91,6 +95,8 @@ class DiskStorage implements Storage {
   readonly #handles: HandleCache;
   readonly #lock: DirectoryLock;
   #snapshotIndex: number;
+  #snapshotFile: readonly KnownBytes[];
+  #identityFile: KnownBytes;
   /** The index of the last entry recovered at startup. */
   readonly #recoveredIndex: number;
   #saving: Promise<boolean> | null = null;
@@ -130,6 +136,18 @@ class DiskStorage implements Storage {
     this.#records = parts.records;
     this.#records.start(onFatal);
     this.isRepairDeferred = parts.records.isRepairDeferred;
+    const { storageId } = recovered;
+    this.#snapshotFile = parts.snapshotFile;
+    this.#identityFile = identityFile(storageId);
+    this.integrity = new DiskIntegrity({ ...parts, clock, logger: options.logger, storageId, storage: this });
+  }
+
+  ownFiles(): readonly KnownBytes[] {
+    return [this.#identityFile, ...this.#snapshotFile, ...this.#wal.files];
+  }
+
+  whenSaved(): Promise<unknown> {
+    return Promise.allSettled([this.#saving]);
   }
 
   releaseRecovered(): void {
@@ -158,7 +176,13 @@ class DiskStorage implements Storage {
   }
 
   get unpersistedBytes(): number {
-    return this.#wal.unpersistedBytes + Math.max(0, this.#records.bufferedBytes - FILE_BUFFER_BYTES_MAX);
+    return (
+      this.#wal.unpersistedBytes + Math.max(0, this.#records.bufferedMemoryBytes - FILE_BUFFER_BYTES_MAX)
+    );
+  }
+
+  get unwrittenRecordCount(): number {
+    return this.#records.bufferedCount;
   }
 
   get stalledMs(): number {
@@ -249,7 +273,8 @@ class DiskStorage implements Storage {
       snapshot.index >= this.#snapshotIndex,
       () => `snapshot ${snapshot.index} is older than the current one`,
     );
-    if (snapshot.index === this.#snapshotIndex && this.replacedBytes === 0) return true;
+    const replacesNothing = this.replacedBytes === 0 && snapshot.laterEntries === undefined;
+    if (snapshot.index === this.#snapshotIndex && replacesNothing) return true;
     const saving = this.#save(snapshot).finally(() =>
       this.#space.unclaim().then(() => this.#space.reclaim()),
     );
@@ -300,9 +325,21 @@ class DiskStorage implements Storage {
     if (previousIndex > 0 && previousIndex !== snapshot.index)
       await removeSnapshot(this.#fileSystem, previousIndex);
     await this.#records.retire();
+    if (snapshot.laterEntries !== undefined) await this.#rewriteIdentity();
+    this.integrity.reviewFiles();
     this.counters.snapshots += 1;
     this.counters.snapshotBytes = (await snapshot.machine).length;
     return true;
+  }
+
+  async #rewriteIdentity(): Promise<void> {
+    const { storageId } = this.recovered;
+    try {
+      await writeIdentity(this.#fileSystem, storageId);
+      this.#identityFile = identityFile(storageId);
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+    }
   }
 
   async #makeDurable(
@@ -310,7 +347,7 @@ class DiskStorage implements Storage {
     options: { readonly filesSynced: Promise<ManifestFiles | null>; readonly waitsForSpace: boolean },
   ): Promise<boolean> {
     // Once the WAL has rolled over to a new segment, every write before the snapshot is durable.
-    if (!options.waitsForSpace && !(await this.#wal.rotate())) {
+    if (!options.waitsForSpace && !(await this.#wal.rotate(snapshot.laterEntries))) {
       await options.filesSynced;
       return false;
     }
@@ -345,7 +382,8 @@ class DiskStorage implements Storage {
   async #tryWriting(stored: StoredSnapshot<StateSource>): Promise<boolean> {
     try {
       const { storageId } = this.recovered;
-      await writeSnapshot(this.#fileSystem, stored, { storageId, onStep: () => this.#assertOpen() });
+      const onStep = () => this.#assertOpen();
+      this.#snapshotFile = await writeSnapshot(this.#fileSystem, stored, { storageId, onStep });
       return true;
     } catch (error) {
       if (isNoSpace(error)) return false;
@@ -367,6 +405,7 @@ class DiskStorage implements Storage {
     await this.#space.close();
     this.#records.closing();
     await Promise.allSettled([this.#saving]);
+    await this.integrity.close();
     await this.spool.clear().catch(() => {});
     await this.#records.close();
     try {
@@ -383,7 +422,7 @@ class DiskStorage implements Storage {
 /**
  * Opens or creates a server's data directory, and recovers its contents.
  *
- * @throws DamageError if a file is damaged; it names the file and the offset
+ * @throws DamageError if the WAL, the snapshot or the identity is damaged; it names the file and the offset
  * @throws DirectoryInUseError if another process has the directory open
  * @throws ForeignFilesError if the directory holds files that are not a server's
  */
@@ -409,15 +448,16 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   const context = { fileSystem, counters, lock };
   try {
     try {
-      return await recover(options, context);
+      return await recover(options, context, 0);
     } catch (error) {
-      if (!(error instanceof DamageError) || options.setsDamageAside !== true) throw error;
+      if (!(error instanceof DamageError || isFailedRead(error)) || options.setsDamageAside !== true)
+        throw error;
       const folder = await quarantine(fileSystem);
       if (folder === null) throw error;
       logger.log('error', `${error.message}: this server starts empty and catches up from its peers`, {
         movedTo: `${directory}/${folder}`,
       });
-      return await recover(options, context);
+      return await recover(options, context, 1);
     }
   } catch (error) {
     await lock.release();
@@ -438,29 +478,33 @@ interface RecoveredParts extends OpenContext {
   readonly recovered: Recovered;
   readonly log: RecoveredLog;
   readonly records: RecordStore;
+  readonly snapshotFile: readonly KnownBytes[];
+  readonly checks: Checks | null;
 }
 
-async function recover(options: StorageOptions, context: OpenContext): Promise<Storage> {
+/** `repairCount` is 1 after a quarantine, which shows a failing disk like any other repair. */
+async function recover(options: StorageOptions, context: OpenContext, repairCount: number): Promise<Storage> {
   const { clock, entropy, logger } = options;
   const { fileSystem } = context;
   for (const name of [WAL_DIRECTORY, SNAPSHOT_DIRECTORY, STORE_DIRECTORY, FILES_DIRECTORY]) {
     if ((await fileSystem.status(name)) === null) await fileSystem.makeDirectory(name);
   }
   const { storageId, fresh } = await openIdentity(fileSystem, entropy);
-  const verifyLimit = options.verifyBytesMax === undefined ? {} : { verifyBytesMax: options.verifyBytesMax };
   const logsMax = options.logsCheckedMax ?? LOGS_CHECKED_AT_OPEN_MAX;
   const { streams = false } = options;
-  const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verifyLimit });
-  const { snapshot, log, handles, leftovers } = contents;
+  const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams });
+  const { snapshot, snapshotFile, log, handles, leftovers } = contents;
   // Verification has passed. Only the steps below modify the directory.
   await repairWal(fileSystem, log);
   for (const path of leftovers) await fileSystem.remove(path);
   const fileName = await fileNames(fileSystem);
   const writtenBytes = (): number => context.counters.bytesWritten;
   const space = new Space({ fileSystem, clock, entropy, logger, writtenBytes });
-  const { segmentBytes = SEGMENT_BYTES, setsDamageAside = false } = options;
+  const { segmentBytes = SEGMENT_BYTES } = options;
   const parts = { ...context, clock, logger, fileName, handles, space };
-  const records = await RecordStore.open({ ...parts, segmentBytes, setsDamageAside }, contents.records);
+  const records = await RecordStore.open({ ...parts, segmentBytes }, contents.records);
+  records.damage.countRepairs(repairCount);
+  const checks = await readChecks(fileSystem);
   await space.open({ reserveBytes: options.reserveBytes ?? null });
   if (log.cutBytes > 0) {
     logger.log('warn', 'truncated a torn write at the end of the WAL', {
@@ -478,5 +522,15 @@ async function recover(options: StorageOptions, context: OpenContext): Promise<S
     sealed: log.sealed,
     cutBytes: log.cutBytes,
   };
-  return new DiskStorage({ ...context, options, space, handles, recovered, log, records });
+  return new DiskStorage({
+    ...context,
+    options,
+    space,
+    handles,
+    recovered,
+    log,
+    records,
+    snapshotFile,
+    checks,
+  });
 }

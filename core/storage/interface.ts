@@ -11,12 +11,41 @@
  */
 
 import type { ByteSource } from '../base/byte-streams.ts';
-import type { RecordPage } from '../base/record-page.ts';
+import { DamageError } from '../base/errors.ts';
+import type { RecordPage, RecordRun } from '../base/record-page.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect, LogInfo, Retention } from '../state-machine/commands.ts';
 
-export { DamageError } from '../base/errors.ts';
 export type { EntryType, HardState, LogEntry } from '../raft/types.ts';
+
+export { DamageError };
+
+/** The records [from, to) of a log are not intact on this disk. */
+export class DamagedRecordsError extends DamageError {
+  readonly from: number;
+  readonly to: number;
+  /** True if no member has an intact copy. Otherwise a repair may still bring them back. */
+  readonly isLost: boolean;
+
+  constructor(
+    cause: DamageError,
+    range: { readonly from: number; readonly to: number; readonly isLost?: boolean },
+  ) {
+    super('', cause.file, cause.offset);
+    this.message = cause.message;
+    this.from = range.from;
+    this.to = range.to;
+    this.isLost = range.isLost ?? false;
+  }
+}
+
+/** Resolves to null if the work meets damage. */
+export function unlessDamaged<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: unknown) => {
+    if (error instanceof DamageError) return null;
+    throw error;
+  });
+}
 
 export interface Snapshot {
   /** The last entry that the snapshot includes, and its term. */
@@ -33,6 +62,11 @@ export interface Snapshot {
 /** A snapshot to be saved. The encoded state may arrive later, because a large state is encoded incrementally. */
 export type NewSnapshot = Omit<Snapshot, 'machine'> & {
   readonly machine: StateSource | Promise<StateSource>;
+  /**
+   * If `integrity.needsRewrite`: all entries after the snapshot, none of which may be committed. The storage then
+   * replaces the whole WAL and the identity too.
+   */
+  readonly laterEntries?: readonly LogEntry[];
 };
 
 export type StateSource = ByteSource | Spool;
@@ -145,7 +179,68 @@ export interface RetentionSource {
   keep(log: string): Retention;
 }
 
+/** The records [from, to) of a log whose oldest record is `start`. */
+export interface DamagedRecords {
+  readonly id: number;
+  readonly name: string;
+  readonly start: number;
+  readonly from: number;
+  readonly to: number;
+  readonly isLost: boolean;
+}
+
+/** A request for the first records of [from, to) of a log. Those from `timedFrom` on have a time. */
+export interface CopyRequest {
+  readonly id: number;
+  readonly from: number;
+  readonly to: number;
+  readonly timedFrom: number;
+}
+
+/** The first of the requested records, or the offset up to which there are no intact ones. */
+export type Copy = RecordRun | { readonly lacksUntil: number };
+
+export interface IntegrityReport {
+  /** When the last check ended and the last repair was made, in milliseconds since 1970. */
+  readonly checkedAtMs: number | null;
+  readonly repairedAtMs: number | null;
+  /** How many records and files have ever been repaired on this disk. */
+  readonly repairCount: number;
+  readonly isChecking: boolean;
+  /** How many files of the WAL, the snapshot and the identity are damaged. */
+  readonly damagedFileCount: number;
+}
+
+/** Finds and repairs damage on this disk. server/replica/repair.ts brings the copies from other servers. */
+export interface Integrity {
+  /** Begins a check, or resumes the one that a restart has interrupted. `onFound` is called whenever damage is met. */
+  start(wallClock: () => number, onFound: () => void): void;
+  /** Begins a check of all files, in place of one in progress. */
+  check(): void;
+  readonly report: IntegrityReport;
+  readonly damage: readonly DamagedRecords[];
+  /** True if the WAL, the snapshot or the identity is damaged. A snapshot with `laterEntries` repairs them. */
+  readonly needsRewrite: boolean;
+  /**
+   * Repairs the first damaged records of the range if this server has a copy, in the page cache or in quarantined data.
+   * Returns the offset at which to continue, or the request for the other servers.
+   */
+  repairLocally(
+    id: number,
+    range: { readonly from: number; readonly to: number },
+  ): Promise<CopyRequest | number>;
+  /** Verifies a copy of damaged records, and writes it over them. Resolves to false if it was not used. */
+  install(id: number, run: RecordRun): Promise<boolean>;
+  markLost(id: number, range: { readonly from: number; readonly to: number }): void;
+  /**
+   * Answers another server's request, or resolves to null if it is too early to say. With `isAbsent`, this server's own
+   * log does not reach the records.
+   */
+  readCopy(request: CopyRequest): Promise<(Copy & { readonly isAbsent?: true }) | null>;
+}
+
 export interface Storage {
+  readonly integrity: Integrity;
   readonly recovered: Recovered;
   /** Drops the references to the state and the entries in `recovered`, once the server has loaded them. */
   releaseRecovered(): void;
@@ -161,6 +256,8 @@ export interface Storage {
   onFatal(listener: (error: Error) => void): void;
   /** Bytes that are queued or being written, and not yet durable. */
   readonly unpersistedBytes: number;
+  /** How many applied records wait to be written to their files. */
+  readonly unwrittenRecordCount: number;
   /** How long the current disk operation, which includes one sync, has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
   readonly space: SpaceState;
@@ -191,7 +288,7 @@ export interface Storage {
    * Includes everything given to applyFiles before. If no records are in the range, the result is empty. The records
    * share their buffers only with each other, so the caller may `discard` them all after use.
    *
-   * @throws DamageError if a record does not match its checksum
+   * @throws DamagedRecordsError if the first record is damaged. A later one only ends the page.
    * @throws RangeError if no log has this id, or if `from` is below the log's first record
    */
   readRecords(
@@ -253,7 +350,7 @@ export interface Storage {
    * The caller saves one snapshot at a time. `logs` must match the effects given to applyFiles so far, so the caller
    * takes the snapshot and calls this in the same event loop turn. Resolves to false, without losing data, if there was
    * no space or the storage was closed meanwhile. A second snapshot at the same index is written only if it frees
-   * records.
+   * records, or has `laterEntries`.
    */
   saveSnapshot(snapshot: NewSnapshot): Promise<boolean>;
   /** Flushes everything, seals the WAL to mark a clean shutdown, and closes the files. */

@@ -31,10 +31,12 @@ import {
   type FileSystem,
   type OpenFile,
   readRange,
+  removeIfPresent,
   TEMPORARY_SUFFIX,
   withFile,
   writeAtomically,
 } from './fs/file-system.ts';
+import type { KnownBytes } from './integrity/scrubber.ts';
 import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
@@ -125,6 +127,14 @@ function readManifest(reader: Reader): Manifest {
   return { storageId, segment, generations, timedFrom, snapshot: { index, term, configuration, logs } };
 }
 
+/** The file's two parts, for a later check. */
+function knownBytes(path: string, prefix: Uint8Array, size: number, checksum: number): KnownBytes[] {
+  return [
+    { path, size: PREFIX_BYTES, checksum: crc32c(prefix) },
+    { path, from: PREFIX_BYTES, size, checksum },
+  ];
+}
+
 /**
  * Makes the snapshot durable. On a full disk it throws and leaves no file behind. `onStep` is called before each step,
  * and may throw to abort.
@@ -133,12 +143,13 @@ export async function writeSnapshot(
   fileSystem: FileSystem,
   stored: StoredSnapshot<StateSource>,
   { storageId, onStep }: { readonly storageId: string; readonly onStep: () => void },
-): Promise<void> {
+): Promise<readonly KnownBytes[]> {
   const { machine, index } = stored.snapshot;
   const manifest = encodeManifest(stored, storageId);
   const path = snapshotPath(index).slice(SNAPSHOT_DIRECTORY.length + 1);
   if (stored.timedFrom.size > 0 && (await fileSystem.status(DOWNGRADE_GUARD)) === null)
     await fileSystem.makeDirectory(DOWNGRADE_GUARD);
+  let known: readonly KnownBytes[] = [];
   await writeAtomically(fileSystem, { directory: SNAPSHOT_DIRECTORY, name: path }, async (file) => {
     await file.write(manifest, PREFIX_BYTES);
     let checksum = crc32c(manifest);
@@ -156,12 +167,21 @@ export async function writeSnapshot(
       .u64(machine.length)
       .u32(checksum)
       .finish();
-    await file.write(new Writer(PREFIX_BYTES).raw(prefix).u32(crc32c(prefix)).finish(), 0);
+    const sealed = new Writer(PREFIX_BYTES).raw(prefix).u32(crc32c(prefix)).finish();
+    known = knownBytes(
+      snapshotPath(index),
+      sealed,
+      PREFIX_BYTES + manifest.length + machine.length,
+      checksum,
+    );
+    await file.write(sealed, 0);
   });
+  return known;
 }
 
 export interface FoundSnapshot extends StoredSnapshot {
   readonly stateBytes: number;
+  readonly file: readonly KnownBytes[];
   /** Reads the state from the file again. */
   readState(onData: (chunk: Uint8Array) => void): Promise<void>;
 }
@@ -206,11 +226,8 @@ async function loadSnapshot(
 ): Promise<FoundSnapshot> {
   const end = (await fileSystem.status(path))?.size ?? 0;
   return withFile(fileSystem, path, 'read', async (file) => {
-    const { manifestBytes, stateBytes, checksum } = decodePrefix(
-      path,
-      await readRange(file, 0, PREFIX_BYTES),
-      end,
-    );
+    const prefix = await readRange(file, 0, PREFIX_BYTES);
+    const { manifestBytes, stateBytes, checksum } = decodePrefix(path, prefix, end);
     const manifest = await readRange(file, PREFIX_BYTES, manifestBytes);
     const range = { start: end - stateBytes, end };
     const machine = streams ? new Uint8Array() : await readRange(file, range.start, stateBytes);
@@ -230,6 +247,7 @@ async function loadSnapshot(
       generations,
       timedFrom,
       stateBytes,
+      file: knownBytes(path, prefix, end, checksum),
       readState: (onData) =>
         withFile(fileSystem, path, 'read', (reopened) => readChunks(reopened, range, onData)),
     };
@@ -281,5 +299,5 @@ export async function readSnapshot(
 
 /** Removes the snapshot at `index` after a newer one has become durable. */
 export async function removeSnapshot(fileSystem: FileSystem, index: number): Promise<void> {
-  await fileSystem.remove(snapshotPath(index));
+  await removeIfPresent(fileSystem, snapshotPath(index));
 }

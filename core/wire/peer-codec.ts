@@ -3,6 +3,7 @@
 import type { ByteSource } from '../base/byte-streams.ts';
 import { concatBytes, type Decoded, decode, Writer } from '../base/bytes.ts';
 import { ACTIVITY_SESSIONS_MAX, ADDRESS_BYTES_MAX, LOGS_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import type { RecordRun } from '../base/record-page.ts';
 import type { ServerId } from '../raft/types.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
 import {
@@ -33,6 +34,12 @@ const RECORDS = { from: SERVER, index: VARINT, log: VARINT, start: VARINT };
 const ACTIVITY = { from: SERVER, term: VARINT, ofTerm: VARINT, after: VARINT };
 const AGES = struct<SessionAges>({ session: VARINT, renewedAgoMs: VARINT, contactAgoMs: VARINT });
 const LINK = struct<LinkTime>({ node: ID, roundTripMs: VARINT });
+const RUN = struct<RecordRun>({
+  before: struct<RecordRun['before']>({ ordinal: VARINT, bytes: VARINT, chain: U32 }),
+  count: VARINT,
+  entries: COPIED_BYTES,
+  data: COPIED_BYTES,
+});
 
 const PEER_MESSAGE = union<PeerMessage>('message', {
   who: [1, { from: SERVER, peers: list(PEERS_MAX, ADDRESS) }],
@@ -73,6 +80,20 @@ const PEER_MESSAGE = union<PeerMessage>('message', {
   probed: [17, { from: SERVER, number: VARINT }],
   links: [24, { from: SERVER, term: VARINT, links: list(PEERS_MAX, LINK) }],
   successors: [25, { from: SERVER, term: VARINT, nodes: list(PEERS_MAX, ID) }],
+  'copy-fetch': [
+    32,
+    {
+      from: SERVER,
+      number: VARINT,
+      index: VARINT,
+      log: VARINT,
+      start: VARINT,
+      end: VARINT,
+      timedFrom: VARINT,
+    },
+  ],
+  copy: [33, { from: SERVER, log: VARINT, run: RUN }],
+  'no-copy': [34, { from: SERVER, number: VARINT, lacksUntil: VARINT }],
 });
 
 export function encodePeerMessage(message: PeerMessage): Uint8Array {

@@ -1,8 +1,9 @@
 /**
  * The types of non-Raft messages between servers: discovery during bootstrap, join requests, session activity,
- * the order of succession and snapshot transfer. peer-codec.ts defines their encoding.
+ * the order of succession, snapshot transfer and the repair of records. peer-codec.ts defines their encoding.
  */
 
+import type { RecordRun } from '../base/record-page.ts';
 import type { ServerId } from '../raft/types.ts';
 
 /** How long ago a session last renewed or acquired a lock, and last sent any request. */
@@ -134,4 +135,20 @@ type PeerBody =
    * A follower notifies the leader that the entry at `index`, of term `entryTerm`, is committed. The follower has
    * fetched part of a former leader's snapshot, and snapshots cover only committed entries.
    */
-  | { readonly type: 'committed'; readonly index: number; readonly entryTerm: number };
+  | { readonly type: 'committed'; readonly index: number; readonly entryTerm: number }
+  /**
+   * Requests a copy of the first of a log's records [start, end), which are damaged on the sender's disk. Those from
+   * `timedFrom` on have a time. `index` is the sender's applied index. A server that cannot decode this drops it.
+   */
+  | {
+      readonly type: 'copy-fetch';
+      readonly number: number;
+      readonly index: number;
+      readonly log: number;
+      readonly start: number;
+      readonly end: number;
+      readonly timedFrom: number;
+    }
+  | { readonly type: 'copy'; readonly log: number; readonly run: RecordRun }
+  /** The sender has no intact copy of the records below `lacksUntil` that the request `number` is for. */
+  | { readonly type: 'no-copy'; readonly number: number; readonly lacksUntil: number };

@@ -4,6 +4,8 @@
  * If there is no leader address, the text may carry a retry delay: `+` and milliseconds. With the reason `not-leader`
  * the text is always an address.
  *
+ * The reason `records-lost` travels as `damaged`, which older clients know, with the text `!FROM-TO`.
+ *
  * The decoder also accepts `=` and the index of a reason, which then replaces the encoded one. A client drops a response
  * with an unknown reason, so a later server can send a new reason in this form.
  */
@@ -18,9 +20,21 @@ type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 
 const RETRY_AFTER = /^\+(\d{1,6})$/;
 
+const LOST = /^!(\d{1,16})-(\d{1,16})$/;
+
 const REAL_REASON = /^=(\d{1,4})$/;
 
-export function encodeRefusal(writer: Writer, { code, reason, leader, retryAfterMs = 0 }: Refusal): void {
+export function encodeRefusal(
+  writer: Writer,
+  { code, reason, leader, retryAfterMs = 0, lost }: Refusal,
+): void {
+  if (lost !== undefined)
+    return encodeRefusal(writer, {
+      type: 'refused',
+      code,
+      reason: 'damaged',
+      leader: `!${lost.from}-${lost.to}`,
+    });
   const sendsRetryAfter = leader === '' && retryAfterMs > 0 && reason !== 'not-leader';
   writer.u8(code);
   encodeReason(writer, reason);
@@ -32,6 +46,15 @@ export function decodeRefusal(reader: Reader): Refusal {
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);
   const reason = decodeReason(reader);
   const leader = reader.text(DECODED_NAME_BYTES_MAX);
+  const lost = LOST.exec(leader);
+  if (lost !== null)
+    return {
+      type: 'refused',
+      code,
+      reason: 'records-lost',
+      leader: '',
+      lost: { from: Number(lost[1]), to: Number(lost[2]) },
+    };
   const realReason = REASONS[Number(REAL_REASON.exec(leader)?.[1])];
   if (realReason !== undefined)
     return {

@@ -56,14 +56,25 @@ export async function openStoppedServer(directory: string, backupPath: string): 
   };
   try {
     contents = await readDataDirectory(directory);
-    return { ...(await capture(contents, walRecords)), close };
+    const { payload, records } = await capture(contents, walRecords);
+    async function* verifiedRecords(): AsyncGenerator<TimedRecord> {
+      try {
+        yield* records();
+      } catch (error) {
+        throw explained(directory, error);
+      }
+    }
+    return { payload, records: verifiedRecords, close };
   } catch (error) {
     await close();
-    if (error instanceof CommandError) throw error;
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof DamageError) && code === undefined) throw error;
-    throw new CommandError(`Cannot back up ${directory}: ${message}`, EXIT.refused);
+    throw explained(directory, error);
   }
+}
+
+function explained(directory: string, error: unknown): unknown {
+  const { code, message } = error as NodeJS.ErrnoException;
+  if (error instanceof CommandError || (!(error instanceof DamageError) && code === undefined)) return error;
+  return new CommandError(`Cannot back up ${directory}: ${message}`, EXIT.refused);
 }
 
 async function lockDataDirectory(directory: string): Promise<() => Promise<void>> {

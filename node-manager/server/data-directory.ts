@@ -1,9 +1,10 @@
 /**
  * Opens a server's data directory, and refuses to start if it belongs to another server or cannot be recovered.
  *
- * A server without peers refuses to start on corrupt data, since there is no other replica. A server with peers
- * quarantines the corrupt data, starts empty and recovers from them. It deletes the quarantined data once it is a voter
- * again. Until then it may only join a cluster: it once held data, so it must not help bootstrap a new one.
+ * A server without peers refuses to start on a corrupt WAL, snapshot or identity, since there is no other replica. A
+ * server with peers quarantines its data, starts empty and recovers from them. It deletes the quarantined data once it
+ * is a voter again and lacks no record. Until then it may only join a cluster: it once held data, so it must not help
+ * bootstrap a new one.
  */
 
 import { readdir, rm } from 'node:fs/promises';
@@ -58,8 +59,8 @@ export async function quarantinedFolders(config: ServerConfig): Promise<string[]
 }
 
 /**
- * Deletes quarantined data. Call this once the server is a voter again, when the cluster has everything that this
- * server ever acknowledged.
+ * Deletes quarantined data. Call this once the server is a voter again and has all records intact. The cluster then has
+ * everything that this server ever acknowledged.
  */
 export async function removeQuarantined(folders: readonly string[], logger: Logger): Promise<void> {
   try {

@@ -1,7 +1,7 @@
 /**
  * Opens a server on this machine's keys, disk, network and clock, runs it, and shuts it down.
  *
- * The order matters. The server reads and verifies its disk before it sends anything. A single server reports
+ * The order matters. The server reads and verifies its WAL and snapshot before it sends anything. A single server reports
  * "listening" once it serves requests; a server with peers does so once it has recovered its state and can
  * participate. systemd gets READY=1 at the same moment. A graceful shutdown (SIGTERM, SIGINT, SIGHUP, or the parent's
  * pipe closing) seals the WAL. A fatal disk error does not.
@@ -22,6 +22,7 @@ import { storedConfiguration } from '../../core/server/replica/initial-state.ts'
 import type { Server } from '../../core/server/server.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
+import type { Storage } from '../../core/storage/interface.ts';
 import type { UdpSocket } from '../../core/transport/udp.ts';
 import { type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
 import type { Context } from '../../host/parsing/command.ts';
@@ -110,10 +111,12 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     if (!storage.isRepairDeferred) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
     await announceListening();
   }
-  const voterPollTimer =
-    quarantined.length > 0 ? whenVoting(server, () => removeQuarantined(quarantined, logger)) : undefined;
+  const quarantineTimer =
+    quarantined.length > 0
+      ? whenWhole(server, storage, () => removeQuarantined(quarantined, logger))
+      : undefined;
   const end = await Promise.race([failure, shutdownRequested, oneFounder.refusal]);
-  clearInterval(voterPollTimer);
+  clearInterval(quarantineTimer);
   if (end instanceof Error && !(end instanceof CommandError)) return exitAfterFailure(end, logger);
   logger.log('info', 'stopping', { because: end instanceof CommandError ? 'another cluster calls' : end });
   manager.stopping();
@@ -138,10 +141,14 @@ function describeRefusal(config: ServerConfig, refusal: Exclude<NotOpened, { typ
   return `Cannot form a new cluster in the empty directory ${config.dataDir}: ${node} at ${address} still calls this server as a member of cluster ${clusterName}. To rejoin that cluster and fetch its data, start this server with --join ${address} and without --peers; on a node with the Debian package, run sudo bramble join. To start an empty cluster instead, stop the other servers first, or pass --new-cluster`;
 }
 
-/** Calls `callback` once this server is a voter that knows its leader. */
-function whenVoting(server: Server, callback: () => Promise<void>): NodeJS.Timeout {
+/** Calls `callback` once this server is a voter that knows its leader, and has checked that it lacks no record. */
+function whenWhole(server: Server, { integrity }: Storage, callback: () => Promise<void>): NodeJS.Timeout {
+  let hasChecked = false;
   const timer = setInterval(() => {
     if (server.role !== 'leader' && server.role !== 'follower') return;
+    if (!hasChecked) integrity.check();
+    hasChecked = true;
+    if (integrity.report.isChecking || integrity.damage.length > 0) return;
     clearInterval(timer);
     void callback();
   }, 1_000);

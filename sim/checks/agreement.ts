@@ -20,7 +20,13 @@ export function convergedMembers(
   const { configuration, log, commitIndex } = raft;
   const members = servers.filter((server) => findMember(configuration, server.node) !== null);
   const areCaughtUp = members.every(({ server }) => server?.inside.appliedIndex === log.lastIndex);
-  return areCaughtUp && log.configurationIndex <= commitIndex ? members : null;
+  // A start on a damaged disk may need repairs, if only because a power cut has brought back an older file.
+  const areWhole = members.every(({ disk, storage, runningRelease }) => {
+    if (!disk.wasHit || storage === null || runningRelease !== null) return true;
+    const { report, damage, needsRewrite } = storage.integrity;
+    return !report.isChecking && damage.length === 0 && !needsRewrite;
+  });
+  return areCaughtUp && areWhole && log.configurationIndex <= commitIndex ? members : null;
 }
 
 /** Describes a divergence between two servers, or returns null. All servers must have flushed their files. */
@@ -35,10 +41,18 @@ export function findDivergence(servers: readonly ServerProcess[]): string | null
     const other = servers[index] as ServerProcess;
     if (!equalBytes(state, states[0] as Uint8Array))
       return `the state machines of ${first.node} and ${other.node} differ`;
-    const files = other.disk.list(`${DATA}/files`);
+    const isHit = first.disk.wasHit || other.disk.wasHit;
+    if (!other.disk.wasHit && other.runningRelease === null && other.storage?.integrity.report.repairCount)
+      return `${other.node} has repaired a disk that was never damaged`;
+    // The link to a deleted file looks like an operator's own file, so the server keeps it.
+    const files = other.disk
+      .list(`${DATA}/files`)
+      .filter((name) => !other.disk.wasHit || names.includes(name));
     if (files.join() !== names.join())
       return `${other.node} has the files ${files.join(', ')}, and the logs are ${names.join(', ')}`;
     for (const { id, name, start } of logs) {
+      // Nothing repairs the trimmed records at the start of a file.
+      if (isHit && start > 0) continue;
       const path = `${DATA}/files/${name}`;
       const [expected, actual] = [first.disk.read(path), other.disk.read(path)];
       // A file may still begin with trimmed records, or be partial after a full disk, so compare suffixes.
@@ -61,11 +75,12 @@ function suffix(bytes: Uint8Array, size = bytes.length): Uint8Array {
 
 /** Describes each server's progress, for error messages. */
 export function describeProgress(servers: readonly ServerProcess[]): string {
-  const descriptions = servers.map(({ node, server }) => {
+  const descriptions = servers.map(({ node, server, storage, disk }) => {
     if (server === null) return `${node} is down`;
     const { raft, appliedIndex } = server.inside;
     const { term, role, log, commitIndex } = raft;
-    return `${node} ${role} in term ${term}, log ${log.snapshotIndex}-${log.lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+    const damage = disk.wasHit ? `, damaged ${JSON.stringify(storage?.integrity?.damage)}` : '';
+    return `${node} ${role} in term ${term}, log ${log.snapshotIndex}-${log.lastIndex}, committed ${commitIndex}, applied ${appliedIndex}${damage}`;
   });
   return descriptions.join('; ');
 }

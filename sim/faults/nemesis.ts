@@ -21,6 +21,8 @@ export interface NemesisOptions {
   readonly cluster: SimulatedCluster;
   readonly log: ((line: string) => void) | null;
   readonly clients: readonly ClientProcess[];
+  /** Whether every record keeps an intact copy without this server's. */
+  readonly canSpare: (server: ServerProcess) => boolean;
   /** Requests a membership change or a leadership transfer as an administrator. The request may fail. */
   readonly administer: (
     change: { readonly type: 'add' | 'remove' | 'transfer'; readonly node: string },
@@ -148,6 +150,9 @@ export class Nemesis {
         const chosen = servers[fault.target.pick % servers.length] as ServerProcess;
         // Removing a voter while another has lost its disk can destroy the quorum under any protocol.
         if (kind !== 'transfer' && !this.#areDisksIntact()) return false;
+        const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
+        const removed = kind === 'member-removed' ? chosen : other;
+        if (kind !== 'transfer' && !this.#options.canSpare(removed)) return false;
         if (kind === 'member-added' && chosen.starts === 0) chosen.start();
         const type = kind === 'transfer' ? kind : kind === 'member-added' ? 'add' : 'remove';
         const requestChange = (change: Parameters<typeof administer>[0]): void => {
@@ -159,7 +164,6 @@ export class Nemesis {
         this.#pausesTransferTarget ||= kind === 'transfer' && fault.target.role !== 'follower';
         requestChange({ type, node: chosen.node });
         // A second administrator requests a concurrent change.
-        const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
         if (kind !== 'transfer' && fault.target.role !== 'any' && other.starts > 0)
           requestChange({ type: kind === 'member-added' ? 'remove' : 'add', node: other.node });
         return true;
@@ -232,13 +236,13 @@ export class Nemesis {
         for (const host of victims) this.#fillDisk(host.disk, forMs);
         return true;
       case 'flipped-bit':
-        if (!this.#canLoseDisk(victim)) return false;
+        if (!this.canLoseDisk(victim)) return false;
         victim.powerCut('synced');
         victim.diskId = null;
         disk.flipBit(`${DATA}/wal`);
         return scheduleRestart();
       case 'wiped-disk':
-        if (!this.#canLoseDisk(victim)) return false;
+        if (!this.canLoseDisk(victim)) return false;
         victim.wipe();
         return scheduleRestart();
       default:
@@ -340,10 +344,15 @@ export class Nemesis {
     });
   }
 
+  /** Whether the voters are known and have their disks. */
+  get isSettled(): boolean {
+    return this.#changesInFlight === 0 && this.#areDisksIntact();
+  }
+
   /** Whether the cluster can survive the loss of this disk: all other disks are intact, and a quorum remains. */
-  #canLoseDisk(victim: ServerProcess): boolean {
+  canLoseDisk(victim: ServerProcess): boolean {
     const raft = this.#options.cluster.elected?.raft;
-    if (raft === undefined || this.#changesInFlight > 0 || !this.#areDisksIntact()) return false;
+    if (raft === undefined || !this.isSettled || !this.#options.canSpare(victim)) return false;
     if (findMember(raft.configuration, victim.node) === null) return true;
     // A learner counts too, because the leader may promote it before it learns of the lost disk.
     const voters = new Set(votersOf(raft.configuration).map((voter) => voter.node));

@@ -34,6 +34,7 @@ import { SimulatedCluster } from '../world/cluster.ts';
 import { Network } from '../world/network.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { watchDisk, watchEndpoint } from '../world/watch.ts';
+import { DiskDamage } from './disk-damage.ts';
 import { Extras } from './extras.ts';
 import { dropActivityDuringBacklog, Nemesis } from './nemesis.ts';
 import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './schedule.ts';
@@ -79,6 +80,7 @@ export class Simulation {
   readonly #leaderStability: LeaderStability;
   readonly #recipes: RecipeGuarantees | null;
   readonly #times: RecordTimes;
+  readonly #damage: DiskDamage;
   readonly #recorder: Recorder;
   readonly #clients: ClientProcess[] = [];
   readonly #hasClockDrift: boolean;
@@ -132,6 +134,7 @@ export class Simulation {
     for (const server of this.cluster.servers)
       server.disk.onSync = () => this.#nemesis?.onTrigger('write', server);
     this.#times.makeClocksWrong(this.cluster.servers);
+    this.#damage = new DiskDamage(this.cluster, this.#runner);
     this.#makeClients();
     this.#context = scenarioContext(this.#runner, this.cluster, this.#clients[0]!, snapshotAfterEntries);
     this.#extras = new Extras({
@@ -161,6 +164,7 @@ export class Simulation {
   #watchStorage(server: ServerProcess, storage: Storage): void {
     watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.onSnapshotSave(server));
     this.#times.watchStorage(server.node, storage);
+    this.#damage.watchStorage(storage);
   }
 
   #watchEndpoint(server: ServerProcess, endpoint: Endpoint): void {
@@ -202,6 +206,7 @@ export class Simulation {
     if (server.runningRelease === null) {
       this.#guarantees.checkFairness(server.node, machine);
       this.#guarantees.checkExpiry(server.node, server.server.inside);
+      this.#damage.checkServer(server);
     }
     const before = this.#invariants.leaders;
     this.#invariants.check(server.node, raft, this.cluster.events.now);
@@ -262,11 +267,14 @@ export class Simulation {
     const faults = scheduledFaults.filter((_, index) => selectedIndexes?.includes(index) ?? true);
     this.#startNemesis(faults);
     this.#mixedReleases?.begin();
+    if (this.#scenarios.additions.has('damage') && this.#mixedReleases === null)
+      this.#damage.begin(this.#nemesis as Nemesis, WORKLOAD_MS);
     for (const client of this.#clients) client.start();
     this.#extras.begin();
     yield* this.#runWorkload(startedAt);
     yield* this.#drainClients();
     yield* checkLiveness(this.#context);
+    yield* this.#damage.checkAllCopies(this.#context);
     if (this.#scenarios.additions.has('idle')) {
       yield* strikeWhileIdle(this.#context, this.#nemesis as Nemesis, faults);
       yield* checkLiveness(this.#context);
@@ -298,6 +306,7 @@ export class Simulation {
         cluster: this.cluster,
         log: this.#runner.log,
         clients: this.#clients,
+        canSpare: (server) => this.#damage.canSpare(server),
         administer: ({ type, node }, done) =>
           this.#context.administer((client) => {
             const { members } = client;

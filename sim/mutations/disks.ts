@@ -1,4 +1,4 @@
-// Mutations of storage: persisting before sending, and handling stalled or full disks.
+// Mutations of storage: persisting before sending, and handling stalled, full or damaged disks.
 
 import { type Mutation, script } from './mutation.ts';
 
@@ -175,5 +175,33 @@ export const DISKS: readonly Mutation[] = [
     from: 'if (this.#waitingWrites === 0) await this.#refill();',
     to: '',
     ...script('full-disk'),
+  },
+  {
+    title: 'a repair installs a copy whose data nobody has verified',
+    file: 'core/storage/records/repair.ts',
+    from: 'const isIntact = isIntactRun(run, log.timing, base);',
+    to: 'const isIntact = true;',
+    also: [
+      {
+        file: 'core/storage/integrity/disk-integrity.ts',
+        from: 'this.#read(log, request, records.handles)',
+        to: 'this.#read(log, request, { use: (path, work) => records.handles.use(path, work), isTrusted: true })',
+      },
+      {
+        file: 'core/storage/records/runs.ts',
+        from: 'countLeading(count, (index) => entries.continuesChain(index, data))',
+        to: "countLeading(count, (index) => 'isTrusted' in files || entries.continuesChain(index, data))",
+      },
+    ],
+    within: 100,
+    scenarios: ['damage'],
+  },
+  {
+    title: 'records count as lost as soon as one member lacks them',
+    file: 'core/server/replica/repair.ts',
+    from: 'this.#others.every((node) => lacksUntil.has(node))',
+    to: 'lacksUntil.size > 0',
+    within: 1_000,
+    scenarios: ['damage'],
   },
 ];

@@ -26,6 +26,7 @@ const ADDITIONS = {
   'long-run': 35,
   // Ten simulated minutes take about ten seconds of real time.
   'late-retry': 105,
+  damage: 3,
 } as const;
 
 const EXTRAS = [...DRAWN_EXTRAS, ...NAMED_EXTRAS];

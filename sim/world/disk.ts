@@ -23,6 +23,8 @@ export interface Write {
   readonly cuts: boolean;
 }
 
+const BLOCK_BYTES = 4_096;
+
 export class Inode {
   readonly number: number;
   readonly type: FileStatus['type'];
@@ -36,6 +38,8 @@ export class Inode {
   links = 0;
   /** The offset of the last synced write. A bit flip after this offset looks like a torn write. */
   lastWriteAt = 0;
+  /** The offsets of the blocks that the disk cannot read. */
+  readonly #badBlocks = new Set<number>();
 
   constructor(number: number, type: FileStatus['type'], target = '') {
     this.number = number;
@@ -45,6 +49,22 @@ export class Inode {
 
   get bytes(): Uint8Array {
     return this.data.subarray(0, this.size);
+  }
+
+  /** Makes the block at this offset unreadable. */
+  spoil(offset: number): void {
+    const start = offset - (offset % BLOCK_BYTES);
+    this.#badBlocks.add(start);
+  }
+
+  /** Throws if the access touches a bad block. As on Linux, only a write of the whole block succeeds, and heals it. */
+  access(operation: 'read' | 'write', path: string, from: number, size: number): void {
+    for (const start of this.#badBlocks) {
+      if (size === 0 || start >= from + size || start + BLOCK_BYTES <= from) continue;
+      if (operation === 'read' || start < from || start + BLOCK_BYTES > from + size)
+        throw fileSystemError('EIO', operation, path);
+      this.#badBlocks.delete(start);
+    }
   }
 
   put(bytes: Uint8Array, position: number): void {
@@ -61,6 +81,7 @@ export class Inode {
   resize(size: number): void {
     if (size > this.size) this.put(new Uint8Array(size - this.size), this.size);
     this.data.fill(0, size, this.size);
+    for (const start of this.#badBlocks) if (start >= size) this.#badBlocks.delete(start);
     this.size = size;
   }
 }
@@ -76,7 +97,7 @@ export function parentOf(path: string): string {
 }
 
 export function fileSystemError(code: string, operation: string, path: string): Error {
-  return Object.assign(new Error(`${code}: ${operation} ${path}`), { code });
+  return Object.assign(new Error(`${code}: ${operation} ${path}`), { code, syscall: operation });
 }
 
 /** How much unsynced data survives a power cut: none, some or all. */
@@ -93,6 +114,8 @@ export class Disk {
   syncs = 0;
   /** Set after a bit flip, which entitles the server to report the disk as corrupt. */
   isDamaged = false;
+  /** Set after any injected damage, also to records, which entitles the server to repair files. */
+  wasHit = false;
   /** Called when a sync begins. */
   onSync: () => void = () => {};
   usedBytes = 0;
@@ -118,7 +141,7 @@ export class Disk {
     this.#durableNames = new Map(this.#names);
     this.#unsyncedNames = [];
     this.usedBytes = 0;
-    this.isDamaged = false;
+    this.isDamaged = this.wasHit = false;
     this.#powerCutCount += 1;
   }
 
@@ -164,7 +187,7 @@ export class Disk {
     const [, node] = this.#prng.pick(segments);
     const at = this.#prng.between(0, node.lastWriteAt);
     node.data[at] = (node.data[at] as number) ^ (1 << this.#prng.between(0, 8));
-    this.isDamaged = true;
+    this.isDamaged = this.wasHit = true;
     return true;
   }
 

@@ -75,11 +75,13 @@ export class MountedDisk implements FileSystem {
       read: (target, position) =>
         this.runIfAlive(() => {
           const part = node.bytes.subarray(position, position + target.length);
+          node.access('read', path, position, part.length);
           target.set(part);
           return part.length;
         }),
       write: (bytes, position) =>
         this.runIfAlive(() => {
+          node.access('write', path, position, bytes.length);
           if (!disk.write(node, bytes, position)) throw fileSystemError('ENOSPC', 'write', path);
         }),
       writeDurably: (bytes, position) => file.write(bytes, position).then(() => file.sync()),

@@ -1,6 +1,5 @@
 import test from 'ava';
-import type { Client } from '#core/client/client.ts';
-import { DATA, type ServerProcess } from '#sim/world/server-process.ts';
+import type { ServerProcess } from '#sim/world/server-process.ts';
 import { type Cluster, inCluster } from '../support/simulated.ts';
 
 const QUEUES = Array.from({ length: 12 }, (_, number) => `queue-${number}`);
@@ -12,14 +11,6 @@ function catchUp(cluster: Cluster, away: ServerProcess): Promise<void> {
   const wanted = cluster.leader!.server!.inside.appliedIndex;
   away.start();
   return cluster.until(() => (away.server?.inside.appliedIndex ?? 0) >= wanted, 5_000);
-}
-
-/** Fills a log, and damages one of its records on the leader's disk. */
-async function damageRecord(cluster: Cluster, client: Client, offset: number): Promise<void> {
-  await client.logs.create('queue');
-  for (let count = 0; count < 100; count++) await client.append('queue', 'x');
-  await cluster.pause(1_000);
-  cluster.leader!.disk.read(`${DATA}/files/queue`)!.fill(0, offset, offset + 1);
 }
 
 test('SnapshotSender: a follower catches up although each log is trimmed whenever it grows', (t) =>
@@ -39,27 +30,6 @@ test('SnapshotSender: a follower catches up although each log is trimmed wheneve
     away.kill();
     await pause(1_000);
     await t.notThrowsAsync(catchUp(cluster, away));
-  }, SETTINGS));
-
-test('SnapshotSender: a leader with corrupt records logs an error, and another server sends them', (t) =>
-  inCluster(async ({ cluster, a, until, logged }) => {
-    await until(() => cluster.leader);
-    const away = cluster.followers[0]!;
-    away.kill();
-    await damageRecord(cluster, a, 50);
-    await catchUp(cluster, away);
-    const errors = logged.filter((message) => message.includes('damaged'));
-    t.is(errors.length, 1);
-    t.regex(errors[0]!, /store\/.*\.data is damaged at offset 50: .*restore this node/);
-  }, SETTINGS));
-
-test('Reads: a record that is damaged at the leader can soon be read from another server', (t) =>
-  inCluster(async ({ cluster, a, b }) => {
-    await damageRecord(cluster, a, 0);
-    await t.throwsAsync(b.read('queue'));
-    let page = null;
-    for (let tries = 1; page === null && tries < 100; tries++) page = await b.read('queue').catch(() => null);
-    t.is(page?.records[0]?.text, 'x');
   }, SETTINGS));
 
 test('SnapshotReceiver: a follower whose files are ahead of every snapshot still forms a majority with the new leader', (t) =>

@@ -1,24 +1,20 @@
-// Damaged record files and foreign files, which the storage finds at the start or later.
+// Damaged and foreign files at a start. repair.test.ts has the repair of records.
 
 import { appendFile, cp, link, mkdir, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
 import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
-import type { Clock } from '#core/base/ports.ts';
 import { DamageError } from '#core/storage/interface.ts';
-import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { temporaryFolder } from '../support/processes.ts';
-import { abandonedClock, LogModel, openOn, openTest, TestLogger } from '../support/storage-kit.ts';
+import { LogModel, openOn, openTest, TestLogger } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, makeLog, openAt, save, TINY } from './record-kit.ts';
 
-test('openStorage: a bit flipped in any file below the manifest is corruption, reported with file and offset', async (t) => {
+test('openStorage: a bit flipped in the snapshot or the identity is corruption, reported with file and offset', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta']);
   for (const [path, bytes] of disk.contents()) {
-    if (!/\/(store|snapshots)\/|\/identity$/.test(path)) continue;
+    if (!/\/snapshots\/|\/identity$/.test(path)) continue;
     for (let at = 0; at < bytes.length; at++) {
-      // The index header ends with zeros that nothing reads.
-      if (path.endsWith('.index') && at >= 56 && at < 64) continue;
       const damaged = disk.reboot();
       const copy = Buffer.from(bytes);
       copy[at] = (copy[at] as number) ^ (1 << (at % 8));
@@ -29,29 +25,16 @@ test('openStorage: a bit flipped in any file below the manifest is corruption, r
         [...damaged.contents()].map(([name, content]) => [name, content.toString('hex')]),
         before,
       );
-      const named = path.slice(DIRECTORY.length + 1);
-      // A flipped end or chain value shows in the bytes that it is compared with.
-      const mayBe = path.endsWith('.index') ? [named, named.replace('.index', '.data')] : [named];
-      t.true(mayBe.includes(error?.file ?? ''), `${path} at ${at}: ${error?.message}`);
+      t.is(error?.file, path.slice(DIRECTORY.length + 1));
     }
   }
 });
 
-test('openStorage: a record file that is missing or truncated is corruption', async (t) => {
+test('openStorage: truncates what the record files hold beyond the manifest', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma']);
   for (const name of ['1-1.data', '1-1.index']) {
     const path = `${DIRECTORY}/store/${name}`;
     const whole = disk.get(path);
-    const missing = disk.reboot();
-    missing.drop(path);
-    const gone = await t.throwsAsync(openOn(missing), { instanceOf: DamageError });
-    t.is(gone?.file, `store/${name}`);
-    for (let size = 0; size < whole.length; size++) {
-      const cut = disk.reboot();
-      cut.put(path, whole.subarray(0, size));
-      const error = await t.throwsAsync(openOn(cut), { instanceOf: DamageError }, `${name} cut to ${size}`);
-      t.is(error?.file, `store/${name}`);
-    }
     const longer = disk.reboot();
     longer.put(path, Buffer.concat([whole, Buffer.from('rest of a write that no snapshot covers')]));
     await (await openOn(longer)).close();
@@ -76,69 +59,13 @@ test('openStorage: does not fall back from a corrupt snapshot to an older one', 
   t.is(error?.file, newer.slice(DIRECTORY.length + 1));
 });
 
-test('openStorage: data beyond the startup verification limit is scrubbed later, and reads of damaged records fail', async (t) => {
-  const record = (at: number) => String(at % 10).repeat(300_000);
-  const { disk } = await makeLog(Array.from({ length: 10 }, (_, at) => record(at)));
-  const path = `${DIRECTORY}/store/1-1.data`;
-  const bytes = Buffer.from(disk.get(path));
-  bytes[300_000 + 17] = 0;
-  disk.put(path, bytes);
-  await t.throwsAsync(openOn(disk.reboot()), { instanceOf: DamageError }, 'verified at startup by default');
-  const logger = new TestLogger();
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, verifyBytesMax: 1_000_000 });
-  const error = await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), {
+test('openStorage: intact record files of another history are corruption', async (t) => {
+  const [{ disk }, other] = [await makeLog(['alpha', 'beta']), await makeLog(['other', 'data'])];
+  for (const path of disk.paths('/store/')) disk.put(path, other.disk.get(path));
+  await t.throwsAsync(openOn(disk), {
     instanceOf: DamageError,
+    message: /not the one that the snapshot has/,
   });
-  t.is(error?.file, 'store/1-1.data');
-  t.is(error?.offset, 300_000);
-  t.is(
-    (await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).records.length,
-    1,
-    'other records are intact',
-  );
-  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
-  await storage.close();
-  // Startup detects corruption in the tail immediately.
-  bytes[300_000 + 17] = '1'.charCodeAt(0);
-  bytes[bytes.length - 1] = 0;
-  disk.put(path, bytes);
-  await t.throwsAsync(openTest(DIRECTORY, { fileSystem: disk.reboot(), verifyBytesMax: 1_000_000 }), {
-    instanceOf: DamageError,
-  });
-});
-
-test('openStorage: a log that is deleted before the scrub reaches it is not reported as damaged', async (t) => {
-  const { disk, model } = await makeLog(Array.from({ length: 10 }, (_, at) => String(at).repeat(300_000)));
-  const logger = new TestLogger();
-  let scrub = () => {};
-  const clock: Clock = {
-    ...abandonedClock,
-    after(delayMs, callback) {
-      if (delayMs !== SCRUB_PAUSE_MS) return abandonedClock.after(delayMs, callback);
-      scrub = callback;
-      return { cancel: () => {} };
-    },
-  };
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, clock, logger, verifyBytesMax: 1_000_000 });
-  storage.applyFiles([model.delete(1)]);
-  await save(storage, model, 2);
-  t.false(disk.contents().has(`${DIRECTORY}/store/1-1.data`));
-  scrub();
-  await storage.close();
-  t.false(logger.has('does not match'));
-});
-
-test('openStorage: a log whose file is replaced before the scrub reaches it is not reported as damaged', async (t) => {
-  const { disk, model } = await makeLog(['alpha']);
-  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
-  const [logger, clock] = [new TestLogger(), new ManualClock()];
-  const storage = await openAt(disk, {}, { clock, logger, logsCheckedMax: 0 });
-  storage.applyFiles([model.append(1, 'beta'), model.trim(1, 2)]);
-  await storage.filesWritten();
-  t.is(dataFiles(disk)['1-2.data'], 0);
-  clock.advance(SCRUB_PAUSE_MS);
-  await storage.close();
-  t.false(logger.has('does not match'));
 });
 
 test('openStorage: a deferred repair leaves the snapshot’s records alone, at any moment of a rewrite', async (t) => {
@@ -205,13 +132,13 @@ test('openStorage: restores the hard links in a directory that was copied withou
   await storage.close();
 });
 
-test('applyFiles: a file is not rewritten from a damaged record, and the server continues', async (t) => {
+test('applyFiles: a file is not rewritten from a damaged index entry, and the server continues', async (t) => {
   const { disk, model } = await makeLog(['one'.repeat(20), 'two', 'three']);
   const logger = new TestLogger();
   const storage = await openAt(disk, {}, { ...TINY, logger });
   const failures: Error[] = [];
   storage.onFatal((error) => failures.push(error));
-  disk.put(`${DIRECTORY}/files/a`, disk.get(`${DIRECTORY}/files/a`).fill(0, 60, 61));
+  disk.put(`${DIRECTORY}/store/1-1.index`, disk.get(`${DIRECTORY}/store/1-1.index`).fill(59, 64, 65));
   storage.applyFiles([model.trim(1, 1)]);
   await storage.filesWritten();
   t.true(logger.has('trimmed records stay on the disk'));
@@ -222,30 +149,6 @@ test('applyFiles: a file is not rewritten from a damaged record, and the server 
   t.deepEqual(failures, []);
 });
 
-test('openStorage: a segment that is missing, truncated or modified is corruption', async (t) => {
-  const disk = new FaultyFileSystem();
-  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
-  const storage = await openAt(disk, {}, TINY);
-  const model = new LogModel();
-  storage.applyFiles([model.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => model.append(1, text))]);
-  await storage.filesWritten();
-  storage.applyFiles([model.trim(1, 6)]);
-  await storage.filesWritten();
-  await save(storage, model, 1);
-  await storage.close();
-  const files = [...disk.contents()].filter(([path]) => path.includes('/store/'));
-  t.is(files.length, 6);
-  for (const [path, bytes] of files) {
-    const changed = Buffer.concat([Buffer.from('?'), bytes.subarray(1)]);
-    for (const content of [null, bytes.subarray(0, -1), changed]) {
-      const damaged = disk.reboot();
-      if (content === null) damaged.drop(path);
-      else damaged.put(path, content);
-      await t.throwsAsync(openOn(damaged), { instanceOf: DamageError }, path);
-    }
-  }
-});
-
 test("readRecords: detects that another program wrote into a log's file", async (t) => {
   const directory = temporaryFolder(t);
   const storage = await openTest(directory);
@@ -253,10 +156,10 @@ test("readRecords: detects that another program wrote into a log's file", async 
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.append(1, 'def')]);
   await save(storage, model, 1);
   await writeFile(`${directory}/files/a`, 'abcdxf', { flag: 'r+' });
-  const range = { from: 0, to: 2, bytesMax: 100 };
+  const range = { from: 1, to: 2, bytesMax: 100 };
   const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
   t.is(error?.offset, 3);
-  t.is((await storage.readRecords(1, { ...range, to: 1 })).records.length, 1);
+  t.is((await storage.readRecords(1, { ...range, from: 0 })).records.length, 1);
   await storage.close();
   await writeFile(`${directory}/files/a`, 'abcdef', { flag: 'r+' });
   await appendFile(`${directory}/files/a`, 'more');
@@ -302,23 +205,4 @@ test('openStorage: if a log is trimmed to its end before its damaged index is ch
     'gamma',
   ]);
   await storage.close();
-});
-
-test('openStorage: damage that is found while the server runs is quarantined by the next start', async (t) => {
-  const directory = temporaryFolder(t);
-  const logger = new TestLogger();
-  const options = { logger, logsCheckedMax: 0, setsDamageAside: true };
-  const first = await openTest(directory, options);
-  const model = new LogModel();
-  first.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
-  await save(first, model, 1);
-  await first.close();
-  await writeFile(`${directory}/store/1-1.data`, 'Alpha');
-  const second = await openTest(directory, options);
-  t.false(second.recovered.fresh);
-  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
-  await second.close();
-  const third = await openTest(directory, options);
-  t.true(third.recovered.fresh);
-  await third.close();
 });

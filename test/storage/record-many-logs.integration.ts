@@ -3,7 +3,6 @@
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
 import { LOGS_CHECKED_AT_OPEN_MAX, OPEN_FILES_MAX } from '#core/base/limits.ts';
-import { DamageError } from '#core/storage/interface.ts';
 import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import {
   abandonedClock,
@@ -14,7 +13,6 @@ import {
   openOn,
   openTest,
   stillClock,
-  TestLogger,
 } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, makeLog, save } from './record-kit.ts';
 
@@ -108,24 +106,6 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   await third.close();
   for (const id of [1, 7, logs])
     t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`).toString(), `gone${model.plain(id)}`, `log ${id}`);
-});
-
-test('openStorage: with many logs, the start finds a missing file, and the running server finds other damage', async (t) => {
-  const { disk, model } = await makeLog(['alpha', 'beta']);
-  const late = { logsCheckedMax: 0 };
-  const missing = disk.reboot();
-  missing.drop(`${DIRECTORY}/store/1-1.index`);
-  await t.throwsAsync(openTest(DIRECTORY, { fileSystem: missing, ...late }), { instanceOf: DamageError });
-  const path = `${DIRECTORY}/store/1-1.data`;
-  disk.put(path, Buffer.from('alphaBeta'));
-  const logger = new TestLogger();
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, ...late });
-  const range = { from: 0, to: 2, bytesMax: 99 };
-  await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
-  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
-  storage.applyFiles([model.append(1, 'gamma')]);
-  await storage.close();
-  t.is(disk.get(path).toString(), 'alphaBetagamma');
 });
 
 test('openStorage: a segment that a crash has left does not become part of a later snapshot', async (t) => {

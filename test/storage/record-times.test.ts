@@ -21,7 +21,7 @@ test('an index continues with times, and only a snapshot that has such a record 
   await t.notThrowsAsync(assertRecords(await openOn(fileSystem.reboot()), model));
 });
 
-test('any flipped bit in a time is found at the start', async (t) => {
+test('any flipped bit in a time is found by a read', async (t) => {
   const { fileSystem, storage, model } = await newStorage();
   storage.applyFiles([model.create(1, 'a', 0), model.append(1, 'x')]);
   await save(storage, model, 1);
@@ -31,6 +31,10 @@ test('any flipped bit in a time is found at the start', async (t) => {
     const bytes = Uint8Array.from(disk.get(INDEX));
     bytes[64 + 12 + (bit >> 3)]! ^= 1 << (bit & 7);
     disk.put(INDEX, bytes);
-    await t.throwsAsync(openOn(disk), { instanceOf: DamageError, message: /time of record 0/ });
+    const reopened = await openOn(disk);
+    await t.throwsAsync(reopened.readTimes(1, { from: 0, to: 1 }), { instanceOf: DamageError });
+    await t.throwsAsync(reopened.readRecords(1, { from: 0, to: 1, bytesMax: 9 }), {
+      instanceOf: DamageError,
+    });
   }
 });

@@ -129,6 +129,11 @@ export class FaultyFileSystem extends MountedDisk {
     return Buffer.from(this.disk.node(path, 'get').bytes);
   }
 
+  /** Makes the block at this offset unreadable until it is written as a whole. */
+  spoil(path: string, offset: number): void {
+    this.disk.node(path, 'spoil').spoil(offset);
+  }
+
   drop(path: string): void {
     this.disk.name(path, null);
     this.#durableNames.delete(path);
@@ -159,6 +164,7 @@ export class FaultyFileSystem extends MountedDisk {
     this.openFiles += 1;
     this.openFilesMax = Math.max(this.openFilesMax, this.openFiles);
     const write = (bytes: Uint8Array, position: number): void => {
+      node.access('write', path, position, bytes.length);
       const room = Math.max(0, this.capacityBytes - this.#usedBytes() + allocatedBytes(node) - position);
       if (room > 0 && bytes.length > 0) node.put(bytes.subarray(0, room), position);
       if (room < bytes.length) throw fileError('ENOSPC', 'write', path);

@@ -57,6 +57,19 @@ const peerMessages: readonly PeerMessage[] = [
     sessions: [{ session: 2, renewedAgoMs: 900, contactAgoMs: 40 }],
   },
   { type: 'room', from, index: 9, bytes: 70_000 },
+  { type: 'copy-fetch', from, number: 1, index: 9, log: 3, start: 5, end: 8, timedFrom: 6 },
+  {
+    type: 'copy',
+    from,
+    log: 3,
+    run: {
+      before: { ordinal: 5, bytes: 2 ** 40, chain: 1 },
+      count: 1,
+      entries: new Uint8Array(20),
+      data: new Uint8Array([7]),
+    },
+  },
+  { type: 'no-copy', from, number: 1, lacksUntil: 7 },
 ];
 
 const raftBodies: readonly RaftBody[] = [

@@ -6,6 +6,7 @@
 import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
 import {
   type BrambleError,
+  type LostRecords,
   lateUseError,
   notExecuted,
   RefusedError,
@@ -25,7 +26,13 @@ type ResultBody = Exclude<ResponseBody, { type: 'ack' | 'refused' }>;
 export type Outcome =
   | { readonly type: 'response'; readonly body: ResultBody; readonly attempt: number }
   /** A server refused the request. `isIndefinite` is true if another attempt may have been started. */
-  | { readonly type: 'refused'; readonly code: Code; readonly reason: Reason; readonly isIndefinite: boolean }
+  | {
+      readonly type: 'refused';
+      readonly code: Code;
+      readonly reason: Reason;
+      readonly isIndefinite: boolean;
+      readonly lost?: LostRecords;
+    }
   /**
    * The client gave up. `sent` is the number of attempts, `to` the last server tried, and `refusal` the reason of the
    * last refusal, if any. For `hint`, see `connectivityHint`.
@@ -122,7 +129,7 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
   'not-a-number': 'its value is not an integer',
   'number-too-large': 'the sum is beyond ±9,007,199,254,740,991',
   'values-full': 'the total size of all values has reached the limit of 205 MB; delete some first',
-  damaged: 'the records are corrupt or unreadable on the server that responded; see its log',
+  damaged: 'the records are damaged on the server that responded, and not yet repaired; see `bramble status`',
   'internal-error':
     'the server failed while it handled this request; its log has the cause, please report it',
   'release-pending': 'a new leader has yet to write an earlier release of this lock; retry later',
@@ -159,6 +166,14 @@ export function describeReason(reason: Reason, errorContext: RequestContext): st
 export function refusal(errorContext: RequestContext, code: Code, reason: Reason): RefusedError {
   const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, errorContext);
   return new RefusedError(`${errorContext.action}: ${description}`, code, reason);
+}
+
+export const describeLost = ({ from, to }: LostRecords): string =>
+  `${to - from === 1 ? `record ${from} is` : `records ${from} to ${to - 1} are`} damaged on every server`;
+
+function lostError({ action }: RequestContext, lost: LostRecords): RefusedError {
+  const message = `${action}: ${describeLost(lost)}; the log continues at ${lost.to}, and \`bramble status\` gives the remedy`;
+  return Object.assign(new RefusedError(message, CODES.trimmed, 'records-lost'), { lost });
 }
 
 export function isRefusal(error: unknown, ...reasons: readonly Reason[]): boolean {
@@ -261,6 +276,7 @@ export function readFailure(
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): BrambleError {
+  if (outcome.type === 'refused' && outcome.lost !== undefined) return lostError(errorContext, outcome.lost);
   if (outcome.type === 'refused') return refusal(errorContext, outcome.code, outcome.reason);
   if (outcome.type === 'withdrawn') return lateUseError(`${errorContext.action}: the client was closed`);
   return failure(errorContext, { ...outcome, isIndefinite: false }, timeoutMs);

@@ -8,6 +8,7 @@
 import { assert } from '../../base/assert.ts';
 import { StreamReader } from '../../base/byte-streams.ts';
 import { CLUSTER_VERSION } from '../../base/cluster-version.ts';
+import { UNWRITTEN_RECORDS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import { atOnce } from '../../base/steps.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
@@ -96,6 +97,8 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
   storage.onFatal(() => {
     hasFailed = true;
   });
+  const areFilesBehind = (): boolean =>
+    storage.unpersistedBytes > 0 || storage.unwrittenRecordCount >= UNWRITTEN_RECORDS_MAX;
   await backlog.readEntries(async (entries) => {
     for (const entry of entries) {
       assert(entry.index === index + 1, () => `entry ${entry.index} does not follow ${index}`);
@@ -105,12 +108,12 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
       const decoded = decodeCommand(entry.data);
       assert(decoded.ok, () => `entry ${index} cannot be decoded`);
       storage.applyFiles(machine.apply({ index, term, command: decoded.value }).files, index);
+      // Wait for the record files, except on a full disk: the deletion that frees space may be among the next entries.
+      while (areFilesBehind() && storage.space !== 'full' && !hasFailed)
+        await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
     }
     // Yield to the event loop, so that timers and the garbage collector can run.
     await nextTurn(clock);
-    // Wait for the record files, except on a full disk: the deletion that frees space may be among the next entries.
-    while (storage.unpersistedBytes > 0 && storage.space !== 'full' && !hasFailed)
-      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   });
   return { takeMachine: takeOnce(machine), index, term, configuration };
 }

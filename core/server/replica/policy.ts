@@ -163,16 +163,6 @@ export class Policy {
     return refused;
   }
 
-  /** Hands over, if a voter can take over, because records that a follower or client needs are unreadable here. */
-  transferAfterCorruption(problem: string): void {
-    const { raft, clock, logger } = this.#options;
-    if (clock.now() < this.#retryAt) return;
-    this.#retryAt = clock.now() + HAND_OVER_RETRY_MS;
-    if (raft.role === 'leader') this.handOver({ type: 'corruption' });
-    const advice = 'restore this node from its peers or a backup';
-    logger.log('error', problem, { handsOverTo: raft.successor, do: advice });
-  }
-
   // --- join requests -------------------------------------------------------------------------------------------------
 
   recordJoinRequest(joiner: Joiner): void {

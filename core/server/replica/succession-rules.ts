@@ -52,8 +52,7 @@ export interface Voter {
 
 /** A reason to hand over that arises outside the model. `to` is the successor that an operator has named. */
 export type HandOverRequest =
-  | { readonly type: 'operator'; readonly to: string | null }
-  | { readonly type: 'shutdown' | 'corruption' | 'quorum-loss' };
+  { readonly type: 'operator'; readonly to: string | null } | { readonly type: 'shutdown' | 'quorum-loss' };
 
 /** What the leader believes about itself. */
 export interface Leader {
@@ -142,7 +141,6 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
     return handOver(request.to ?? first?.node, 'request', 'an operator requested it');
   if (request?.type === 'shutdown')
     return handOver((first ?? able[0])?.node, 'request', 'this server is stopping');
-  if (request?.type === 'corruption') return handOver(roomy?.node, 'request', 'records are unreadable here');
 
   // If all disks are slow, each leader would otherwise hand over before its first commit. A report is a round trip old,
   // so the voter's disk may have stalled that much longer.

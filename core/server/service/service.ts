@@ -81,7 +81,7 @@ export class Service implements ReplicaListener {
     this.#options = options;
     const { server, replica, counters, telemetry, pauseAwareClock: clock } = options;
     const { node: self, storage, logger, clusterId, clock: realClock } = server;
-    const { raft, peers, policy, proposals, diskAdmission } = replica;
+    const { raft, peers, proposals, diskAdmission } = replica;
     const names = this.#names;
     const memory = new SessionMemory(replica.activity);
     const time = new ClusterTime(replica.servingClock);
@@ -131,7 +131,6 @@ export class Service implements ReplicaListener {
       storage,
       guard,
       clusterId,
-      policy,
       leases: leaseKeeper.leases,
       deferredReleases,
       memory,

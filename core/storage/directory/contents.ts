@@ -3,6 +3,7 @@
 import type { Logger } from '../../base/ports.ts';
 import { asError, type FileSystem } from '../fs/file-system.ts';
 import { HandleCache } from '../fs/handle-cache.ts';
+import type { KnownBytes } from '../integrity/scrubber.ts';
 import type { Backlog, Snapshot } from '../interface.ts';
 import { type RecoveredRecords, recoverRecords } from '../records/recovery.ts';
 import { readSnapshot } from '../snapshot-file.ts';
@@ -10,6 +11,7 @@ import { type RecoveredLog, recoverLog } from '../wal/recovery.ts';
 
 export interface Contents {
   readonly snapshot: Snapshot | null;
+  readonly snapshotFile: readonly KnownBytes[];
   /** The data that was verified but not kept in memory. Null unless the option `streams` is set. */
   readonly backlog: Backlog | null;
   /** The entries after the snapshot, and the segments that hold them. */
@@ -30,8 +32,7 @@ export async function readContents(
     readonly logger: Logger;
     /** If true, neither the snapshot's state nor the older part of a long WAL is kept in memory. */
     readonly streams?: boolean;
-    readonly verifyBytesMax?: number;
-    /** With more logs than this, verification of their files is deferred. By default all are verified. */
+    /** With more logs than this, their files are not opened. By default all are. */
     readonly logsMax?: number;
   },
 ): Promise<Contents> {
@@ -60,7 +61,16 @@ export async function readContents(
   try {
     const manifest = { logs: snapshot?.logs ?? [], generations, timedFrom };
     const records = await recoverRecords({ fileSystem, handles }, manifest, limits);
-    return { snapshot, backlog, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
+    const snapshotFile = stored?.file ?? [];
+    return {
+      snapshot,
+      snapshotFile,
+      backlog,
+      log,
+      records,
+      handles,
+      leftovers: [...leftovers, ...log.leftovers],
+    };
   } catch (error) {
     await handles.close();
     throw error;

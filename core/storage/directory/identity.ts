@@ -12,6 +12,7 @@ import { hex, utf8, utf8Text } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Entropy } from '../../base/ports.ts';
 import { type FileSystem, readWhole, TEMPORARY_SUFFIX, writeAtomically } from '../fs/file-system.ts';
+import type { KnownBytes } from '../integrity/scrubber.ts';
 import { DamageError } from '../interface.ts';
 import { STORE_DIRECTORY } from '../records/format.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshot-file.ts';
@@ -63,9 +64,18 @@ async function create(fileSystem: FileSystem, entropy: Entropy): Promise<string>
     previousSize: 0,
     hardState: { term: 0, votedFor: null, commitIndex: 0 },
   });
-  const target = { directory: '.', name: IDENTITY_NAME };
-  await writeAtomically(fileSystem, target, (file) => file.write(encodeIdentity(storageId), 0));
+  await writeIdentity(fileSystem, storageId);
   return storageId;
+}
+
+export function writeIdentity(fileSystem: FileSystem, storageId: string): Promise<void> {
+  const target = { directory: '.', name: IDENTITY_NAME };
+  return writeAtomically(fileSystem, target, (file) => file.write(encodeIdentity(storageId), 0));
+}
+
+export function identityFile(storageId: string): KnownBytes {
+  const bytes = encodeIdentity(storageId);
+  return { path: IDENTITY_NAME, size: bytes.length, checksum: crc32c(bytes) };
 }
 
 /** Returns the directory's storage id, or null if it has none. Changes nothing. */

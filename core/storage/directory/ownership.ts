@@ -6,7 +6,8 @@
  */
 
 import { utf8, utf8Text } from '../../base/bytes.ts';
-import { type FileSystem, readWhole } from '../fs/file-system.ts';
+import { readPart, uncachedFiles } from '../fs/damaged-files.ts';
+import type { FileSystem } from '../fs/file-system.ts';
 import { FILES_DIRECTORY, STORE_DIRECTORY } from '../records/format.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshot-file.ts';
 import { WAL_DIRECTORY } from '../wal/format.ts';
@@ -27,7 +28,7 @@ const SUBDIRECTORIES: readonly string[] = [FILES_DIRECTORY, ...FILE_PATTERNS.map
  * creates at the root of a file system.
  */
 const LEFTOVERS =
-  /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|first-day(\.new)?|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
+  /^(lock|locked|lock-[0-9]+|identity\.new|checks(\.new)?|reserve|restoring|first-day(\.new)?|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
 const LISTED_NAMES_MAX = 3;
 
 export class ForeignFilesError extends Error {
@@ -54,8 +55,8 @@ async function isDataDirectory(fileSystem: FileSystem): Promise<boolean> {
   const identity = await fileSystem.status(IDENTITY_NAME);
   if (identity?.type === 'file') {
     const size = utf8(IDENTITY_PREFIX).length;
-    const text = utf8Text((await readWhole(fileSystem, IDENTITY_NAME)).subarray(0, size));
-    if (text === IDENTITY_PREFIX) return true;
+    const { bytes } = await readPart(uncachedFiles(fileSystem), IDENTITY_NAME, 0, size);
+    if (utf8Text(bytes) === IDENTITY_PREFIX) return true;
   }
   for (const [folder, pattern] of FILE_PATTERNS) {
     if ((await namesIn(fileSystem, folder))?.some((name) => pattern.test(name))) return true;

@@ -81,7 +81,7 @@ export class FaultyDisk {
 
   async #open(path: string, mode: OpenMode): Promise<OpenFile> {
     const initialSize =
-      mode === 'read' || mode === 'create' ? 0 : ((await this.#real.status(path))?.size ?? 0);
+      mode === 'write' || mode === 'replace' ? ((await this.#real.status(path))?.size ?? 0) : 0;
     const file = await this.#real.open(path, mode);
     if (mode === 'replace' && this.#condition.full) this.#freeBytes += initialSize;
     let size = mode === 'write' ? initialSize : 0;

@@ -12,9 +12,9 @@ import { AssertionError } from '../../base/assert.ts';
 
 /**
  * With 'read' and 'write' the file must exist. With 'create' it must not exist. 'replace' creates the file or empties
- * it. Every mode allows reading.
+ * it. Every mode allows reading. 'read-uncached' is like 'read', but bypasses the page cache where that is possible.
  */
-export type OpenMode = 'read' | 'write' | 'create' | 'replace';
+export type OpenMode = 'read' | 'read-uncached' | 'write' | 'create' | 'replace';
 
 export interface OpenFile {
   /**
@@ -151,7 +151,8 @@ export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
     throw new AssertionError('attempt to modify a read-only file system');
   };
   return {
-    open: (path, mode) => (mode === 'read' || mode === 'write' ? fileSystem.open(path, 'read') : refuse()),
+    open: (path, mode) =>
+      mode === 'create' || mode === 'replace' ? refuse() : fileSystem.open(path, 'read'),
     list: (path) => fileSystem.list(path),
     status: (path) => fileSystem.status(path),
     readLink: (path) => fileSystem.readLink(path),
@@ -193,6 +194,12 @@ export async function readRange(file: OpenFile, start: number, length: number): 
 export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
   const status = await fileSystem.status(path);
   return withFile(fileSystem, path, 'read', (file) => readRange(file, 0, status?.size ?? 0));
+}
+
+export async function removeIfPresent(fileSystem: FileSystem, path: string): Promise<void> {
+  await fileSystem.remove(path).catch((error: unknown) => {
+    if (!isMissing(error)) throw error;
+  });
 }
 
 /**

@@ -12,6 +12,8 @@ import type { FileSystem, OpenFile, OpenMode } from './file-system.ts';
 interface Handle {
   readonly file: Promise<OpenFile>;
   users: number;
+  /** True once the cache has dropped the handle. Its last user then closes it. */
+  isForgotten?: true;
 }
 
 export class HandleCache {
@@ -31,7 +33,7 @@ export class HandleCache {
     this.#onError = options.onError;
   }
 
-  /** Empties or creates the file and runs `work` with it. The file must not be in use. */
+  /** Empties or creates the file and runs `work` with it. */
   create<T>(path: string, work: (file: OpenFile) => Promise<T>): Promise<T> {
     this.forget(path);
     return this.use(path, work, 'replace');
@@ -55,6 +57,7 @@ export class HandleCache {
       return await work(file);
     } finally {
       handle.users -= 1;
+      if (handle.users === 0 && handle.isForgotten) this.#close(handle);
       this.#evict();
     }
   }
@@ -71,14 +74,23 @@ export class HandleCache {
 
   #drop(path: string, handle: Handle): void {
     this.#handles.delete(path);
+    if (handle.users > 0) handle.isForgotten = true;
+    else this.#close(handle);
+  }
+
+  #close(handle: Handle): void {
     const closing = handle.file
-      .then((file) => file.close())
+      // A failure to open has been reported to the file's users.
+      .then(
+        (file) => file.close(),
+        () => {},
+      )
       .catch((error) => this.#onError(error))
       .finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
   }
 
-  /** Closes a file that is about to be removed. The file must not be in use. */
+  /** Closes a file that is about to be removed or replaced, once it is not in use. */
   forget(path: string): void {
     const handle = this.#handles.get(path);
     if (handle !== undefined) this.#drop(path, handle);

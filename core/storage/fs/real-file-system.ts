@@ -1,6 +1,6 @@
 /**
- * The real FileSystem, on top of `node:fs`. Storage touches a disk only through this file, descriptors.ts and
- * flock.ts.
+ * The real FileSystem, on top of `node:fs`. Storage touches a disk only through this file, descriptors.ts,
+ * uncached-read.ts and flock.ts.
  *
  * Invariants:
  * - Every call is asynchronous: the thread pool does the work, never the event loop.
@@ -15,11 +15,12 @@ import { closeDescriptor, fromCallback, openDescriptor, writeAll } from './descr
 import { diskSpace } from './disk-space.ts';
 import { errorCode, type FileSystem, isMissing, type OpenFile } from './file-system.ts';
 import { lockFile } from './flock.ts';
+import { readUncached } from './uncached-read.ts';
 
-const FLAGS = { read: 'r', write: 'r+', create: 'wx+', replace: 'w+' } as const;
+const FLAGS = { read: 'r', 'read-uncached': 'r', write: 'r+', create: 'wx+', replace: 'w+' } as const;
 
 class RealFile implements OpenFile {
-  readonly #path: string;
+  protected readonly path: string;
   readonly #descriptor: number;
   /** The same file, opened so that a write returns only when it is durable (O_DSYNC, open(2)). */
   #dsyncDescriptor: Promise<number> | null = null;
@@ -27,7 +28,7 @@ class RealFile implements OpenFile {
   #sectorWriter: SectorWriter | null | undefined;
 
   constructor(path: string, descriptor: number) {
-    this.#path = path;
+    this.path = path;
     this.#descriptor = descriptor;
   }
 
@@ -56,7 +57,7 @@ class RealFile implements OpenFile {
       return this.sync();
     }
     const { O_RDWR, O_DSYNC } = fs.constants;
-    this.#dsyncDescriptor ??= openDescriptor(this.#path, O_RDWR | O_DSYNC).catch((error) => {
+    this.#dsyncDescriptor ??= openDescriptor(this.path, O_RDWR | O_DSYNC).catch((error) => {
       this.#dsyncDescriptor = null;
       throw error;
     });
@@ -67,7 +68,7 @@ class RealFile implements OpenFile {
     bytes: Uint8Array,
     range: { readonly position: number; readonly zerosUntil: number },
   ): Promise<boolean> {
-    if (this.#sectorWriter === undefined) this.#sectorWriter = await SectorWriter.open(this.#path);
+    if (this.#sectorWriter === undefined) this.#sectorWriter = await SectorWriter.open(this.path);
     if (this.#sectorWriter === null) return false;
     return this.#sectorWriter.write(bytes, range, (target, position) => this.read(target, position));
   }
@@ -85,6 +86,12 @@ class RealFile implements OpenFile {
     if (durable !== null) await closeDescriptor(await durable);
     await this.#sectorWriter?.close();
     await closeDescriptor(this.#descriptor);
+  }
+}
+
+class UncachedFile extends RealFile {
+  override async read(target: Uint8Array, position: number): Promise<number> {
+    return (await readUncached(this.path, target, position)) ?? super.read(target, position);
   }
 }
 
@@ -136,7 +143,8 @@ async function makeWithParents(path: string): Promise<void> {
 
 export const realFileSystem: FileSystem = {
   async open(path, mode) {
-    return new RealFile(path, await openDescriptor(path, FLAGS[mode]));
+    const descriptor = await openDescriptor(path, FLAGS[mode]);
+    return mode === 'read-uncached' ? new UncachedFile(path, descriptor) : new RealFile(path, descriptor);
   },
   async list(path) {
     return (await fs.promises.readdir(path)).sort();

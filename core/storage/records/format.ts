@@ -21,7 +21,8 @@
  * raise converts nothing. The manifest gives the first record with a time. If it comes later, the replay finds it.
  *
  * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
- * log has one segment unless a full disk has split it. Release 0.9.0 also wrote logs with retention in segments.
+ * log has one segment unless a full disk has split it, or a damaged header has made the rest of a segment unusable.
+ * Release 0.9.0 also wrote logs with retention in segments.
  * reclaimer.ts decides when a log is rewritten or split.
  *
  * The files are written after the write-ahead log (WAL) and are synced in full only for a snapshot. The snapshot's
@@ -30,7 +31,7 @@
  * log, the last one that begins at or before `count`. They stay until the next manifest is durable.
  *
  * States that a crash can leave:
- * - The manifest's segments hold its records, with matching checksums. Anything else is corruption.
+ * - The manifest's segments hold its records, with matching checksums. Anything else is damage (repair.ts).
  * - Beyond the manifest's count, the last segment may hold anything. That part is truncated, or compared with the records
  *   that the WAL replays. A segment that begins at the count may even lack its header, and is then recreated.
  * - A segment may extend into the next one, if a split was interrupted. The next one wins; the overlap is truncated.
@@ -42,7 +43,8 @@
 import { decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { FILE_CHUNK_BYTES, RECORDS_SYNC_BYTES } from '../../base/limits.ts';
-import { INDEX_ENTRY_BYTES, type RecordPage, TIMED_ENTRY_BYTES } from '../../base/record-page.ts';
+import { INDEX_ENTRY_BYTES, TIMED_ENTRY_BYTES } from '../../base/record-page.ts';
+import { type FileSource, readExactly, readPart } from '../fs/damaged-files.ts';
 import { type FileSystem, isMissing, type OpenFile, writeAtomically } from '../fs/file-system.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
 import { DamageError } from '../interface.ts';
@@ -51,11 +53,9 @@ export const STORE_DIRECTORY = 'store';
 export const FILES_DIRECTORY = 'files';
 const MAGIC = utf8('brmblidx');
 const VERSION = 1;
-const HEADER_BYTES = 64;
+export const HEADER_BYTES = 64;
 const HEADER_CHECKSUMMED_BYTES = 52;
-const TIME_BYTES = 6;
-/** How many index entries are read at once. */
-const INDEX_ENTRIES_PER_READ = 4_096;
+export const TIME_BYTES = 6;
 
 /**
  * A position in a log: the offset `ordinal`, with the total size and the running checksum (chain) of all records before
@@ -82,7 +82,7 @@ export interface Timing {
 }
 
 /** The size of the index entries of records [from, to). */
-function indexBytes(timing: Timing, from: number, to: number): number {
+export function indexBytes(timing: Timing, from: number, to: number): number {
   const timedCount = Math.max(0, to - timing.from) - Math.max(0, from - timing.from);
   return (to - from) * INDEX_ENTRY_BYTES + timedCount * (TIMED_ENTRY_BYTES - INDEX_ENTRY_BYTES);
 }
@@ -149,11 +149,11 @@ export function parseIndexName(name: string): SegmentName | null {
   return match && { id: Number(match[1]), generation: Number(match[2]), first: Number(match[3] ?? 0) };
 }
 
-function indexOffset({ timing }: Segment, base: Position, ordinal: number): number {
+export function indexOffset({ timing }: Segment, base: Position, ordinal: number): number {
   return HEADER_BYTES + indexBytes(timing, base.ordinal, ordinal);
 }
 
-function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Array {
+export function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Array {
   const writer = new Writer().raw(MAGIC).u32(VERSION).u32(0).u64(id).u64(generation);
   const checksummed = writer.u64(base.ordinal).u64(base.bytes).u32(base.chain).finish();
   const rest = new Uint8Array(HEADER_BYTES - HEADER_CHECKSUMMED_BYTES - 4);
@@ -161,9 +161,9 @@ function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Arr
 }
 
 /** Returns where the segment begins, as its header says. Throws a DamageError if the header is not valid. */
-export async function readHeader(handles: HandleCache, segment: SegmentName): Promise<Position> {
+export async function readHeader(files: FileSource, segment: SegmentName): Promise<Position> {
   const path = indexPath(segment);
-  const bytes = await readExactly(handles, path, 0, HEADER_BYTES);
+  const bytes = await readExactly(files, path, 0, HEADER_BYTES);
   const decoded = decode(bytes, (reader) => {
     if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) reader.fail('not an index of records');
     const [version, , id, generation] = [reader.u32(), reader.u32(), reader.u64(), reader.u64()];
@@ -181,8 +181,8 @@ export async function readHeader(handles: HandleCache, segment: SegmentName): Pr
   return decoded.value;
 }
 
-export async function loadBase(handles: HandleCache, segment: Segment): Promise<Position> {
-  segment.base ??= await readHeader(handles, segment);
+export async function loadBase(files: FileSource, segment: Segment): Promise<Position> {
+  segment.base ??= await readHeader(files, segment);
   return segment.base;
 }
 
@@ -208,168 +208,9 @@ export async function createSegment(handles: HandleCache, segment: Segment): Pro
   segment.exists = true;
 }
 
-/** Reads bytes that must exist: a missing or short file is corruption. */
-async function readExactly(
-  handles: HandleCache,
-  path: string,
-  at: number,
-  size: number,
-): Promise<Uint8Array> {
-  try {
-    return await handles.use(path, async (file) => {
-      // A damaged index may give any size, so the last byte must exist before a large buffer is allocated.
-      if (size > FILE_CHUNK_BYTES && (await file.read(new Uint8Array(1), at + size - 1)) === 0) {
-        throw new DamageError(`it ends before byte ${at + size}`, path, at);
-      }
-      const bytes = new Uint8Array(size);
-      const found = await file.read(bytes, at);
-      if (found < size) throw new DamageError('it is cut off', path, at + found);
-      return bytes;
-    });
-  } catch (error) {
-    throw isMissing(error) ? new DamageError('it is missing', path, 0) : error;
-  }
-}
-
-interface Ordinals {
-  readonly from: number;
-  readonly to: number;
-}
-
-/** The index entries of the records from `from` on, and their position in the file. */
-interface Entries {
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-  readonly from: number;
-  readonly offset: number;
-}
-
-async function readEntries(handles: HandleCache, segment: Segment, { from, to }: Ordinals): Promise<Entries> {
-  const offset = indexOffset(segment, await loadBase(handles, segment), from);
-  const bytes = await readExactly(handles, indexPath(segment), offset, indexBytes(segment.timing, from, to));
-  return { bytes, view: new DataView(bytes.buffer), from, offset };
-}
-
-/** Returns the positions from `from` to `to`, both included, and the entries that hold them. */
-async function readPositions(
-  handles: HandleCache,
-  segment: Segment,
-  { from, to }: Ordinals,
-): Promise<{ readonly positions: [Position, ...Position[]]; readonly entries: Entries }> {
-  const base = await loadBase(handles, segment);
-  const path = indexPath(segment);
-  if (from < base.ordinal)
-    throw new DamageError(`it begins with record ${base.ordinal}, not ${from}`, path, 0);
-  const low = Math.max(from - 1, base.ordinal);
-  const entries = await readEntries(handles, segment, { from: low, to });
-  const { view } = entries;
-  const positions = low < from ? [] : [base];
-  for (let at = 0, ordinal = low + 1; ordinal <= to; ordinal++) {
-    const bytes = view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
-    const previous = (positions.at(-1) ?? base).bytes;
-    if (!Number.isSafeInteger(bytes) || bytes <= previous) {
-      throw new DamageError(
-        `a record ends at byte ${bytes}, the one before at ${previous}`,
-        path,
-        entries.offset + at,
-      );
-    }
-    positions.push({ ordinal, bytes, chain: view.getUint32(at + 8, true) });
-    at += ordinal > segment.timing.from ? TIMED_ENTRY_BYTES : INDEX_ENTRY_BYTES;
-  }
-  return { positions: positions as [Position, ...Position[]], entries };
-}
-
-/** Returns the position before the record `ordinal`. */
-export async function readPosition(
-  handles: HandleCache,
-  segment: Segment,
-  ordinal: number,
-): Promise<Position> {
-  return (await readPositions(handles, segment, { from: ordinal, to: ordinal })).positions[0];
-}
-
 /** The checksum of the time at `at`. It depends on the ordinal, so that an entry in the wrong place fails too. */
-function timeChecksum(bytes: Uint8Array, at: number, ordinal: number): number {
+export function timeChecksum(bytes: Uint8Array, at: number, ordinal: number): number {
   return crc32c(bytes, ordinal % 0x4000_0000, at, at + TIME_BYTES) & 0xffff;
-}
-
-/** Returns the verified times of those records in [from, to) that have one. `entries` must hold them. */
-function decodeTimes(segment: Segment, entries: Entries, { from, to }: Ordinals): number[] {
-  const first = Math.max(from, segment.timing.from);
-  if (first >= to) return [];
-  const { view } = entries;
-  const times = new Array<number>(to - first);
-  let at = indexBytes(segment.timing, entries.from, first) + INDEX_ENTRY_BYTES;
-  for (let ordinal = first; ordinal < to; ordinal++, at += TIMED_ENTRY_BYTES) {
-    if (timeChecksum(entries.bytes, at, ordinal) !== view.getUint16(at + TIME_BYTES, true)) {
-      const problem = `the time of record ${ordinal} does not match its checksum`;
-      throw new DamageError(problem, indexPath(segment), entries.offset + at);
-    }
-    times[ordinal - first] = view.getUint32(at, true) + view.getUint16(at + 4, true) * 0x1_0000_0000;
-  }
-  return times;
-}
-
-/** Reads the times of records [from, to), without the records. Throws a DamageError if one does not match. */
-export async function readSegmentTimes(
-  handles: HandleCache,
-  segment: Segment,
-  range: Ordinals,
-): Promise<number[]> {
-  return decodeTimes(segment, await readEntries(handles, segment, range), range);
-}
-
-/**
- * Reads records [from, to) and verifies their chain. Returns as many as fit `bytesMax`, but at least one. Throws a
- * DamageError if a record does not match.
- */
-export async function readSegment(
-  handles: HandleCache,
-  segment: Segment,
-  range: Ordinals & { readonly bytesMax: number },
-): Promise<RecordPage> {
-  const base = await loadBase(handles, segment);
-  const path = dataPath(segment);
-  const records: Uint8Array[] = [];
-  let times: readonly number[] = [];
-  for (
-    let { from, bytesMax: remainingBytes } = range;
-    from < range.to && (remainingBytes > 0 || records.length === 0);
-  ) {
-    const to = Math.min(range.to, from + INDEX_ENTRIES_PER_READ);
-    const { positions, entries } = await readPositions(handles, segment, { from, to });
-    const [start, firstEnd] = positions as [Position, Position];
-    if (records.length > 0 && firstEnd.bytes - start.bytes > remainingBytes) break;
-    // Read in chunks, so that no single read or checksum pass blocks the event loop for long.
-    const limit = start.bytes + Math.min(remainingBytes, FILE_CHUNK_BYTES);
-    const count = Math.max(
-      1,
-      positions.findLastIndex(({ bytes }) => bytes <= limit),
-    );
-    const size = (positions[count] as Position).bytes - start.bytes;
-    const bytes = await readExactly(handles, path, start.bytes - base.bytes, size);
-    for (let at = 0; at < count; at++) {
-      const previous = positions[at] as Position;
-      const end = positions[at + 1] as Position;
-      const record = bytes.subarray(previous.bytes - start.bytes, end.bytes - start.bytes);
-      if (crc32c(record, previous.chain) !== end.chain) {
-        const problem = `record ${previous.ordinal} does not match its checksum`;
-        throw new DamageError(problem, path, previous.bytes - base.bytes);
-      }
-      records.push(record);
-    }
-    times = joinTimes(times, decodeTimes(segment, entries, { from, to: from + count }));
-    remainingBytes -= size;
-    from += count;
-  }
-  return { records, times };
-}
-
-/** Most reads have one part, which needs no copy. */
-export function joinTimes(first: readonly number[], second: readonly number[]): readonly number[] {
-  if (second.length === 0) return first;
-  return first.length === 0 ? second : first.concat(second);
 }
 
 /** A record that is not in the files yet, and the position after it. */
@@ -419,13 +260,14 @@ async function compare(
   bytes: Uint8Array,
   at: number,
 ): Promise<{ readonly isEqual: boolean; readonly hasMore: boolean }> {
-  const found = new Uint8Array(bytes.length + 1);
-  const size = await handles.use(path, (file) => file.read(found, at));
-  const isEqual = size >= bytes.length && equalBytes(found.subarray(0, bytes.length), bytes);
-  return { isEqual, hasMore: size > bytes.length };
+  const { bytes: found, gap } = await readPart(handles, path, at, bytes.length + 1);
+  // Only a file that is cut off has nothing beyond the gap.
+  const hasMore = gap?.end !== Number.POSITIVE_INFINITY;
+  return { isEqual: equalBytes(found.subarray(0, bytes.length), bytes), hasMore };
 }
 
-async function fileSizesAt(
+/** The segment's data file and index, each with its size if the segment ends at `end`. */
+export async function fileSizesAt(
   handles: HandleCache,
   segment: Segment,
   end: Offsets,
@@ -548,14 +390,25 @@ export async function removeFile({ fileSystem, handles }: Files, path: string): 
   if (status !== null && status.type !== 'directory') await fileSystem.remove(path);
 }
 
+function putPosition(view: DataView, at: number, { bytes, chain }: Position): void {
+  view.setUint32(at, bytes % 0x1_0000_0000, true);
+  view.setUint32(at + 4, Math.floor(bytes / 0x1_0000_0000), true);
+  view.setUint32(at + 8, chain, true);
+}
+
+/** The index entry of the record that ends at this position, without its time. */
+export function encodePosition(position: Position): Uint8Array {
+  const bytes = new Uint8Array(INDEX_ENTRY_BYTES);
+  putPosition(new DataView(bytes.buffer), 0, position);
+  return bytes;
+}
+
 function encodeIndexEntries(records: readonly PendingRecord[], size: number): Uint8Array {
   const bytes = new Uint8Array(size);
   const view = new DataView(bytes.buffer);
   let at = 0;
   for (const record of records) {
-    view.setUint32(at, record.bytes % 0x1_0000_0000, true);
-    view.setUint32(at + 4, Math.floor(record.bytes / 0x1_0000_0000), true);
-    view.setUint32(at + 8, record.chain, true);
+    putPosition(view, at, record);
     at += INDEX_ENTRY_BYTES;
     if (record.timeMs === undefined) continue;
     view.setUint32(at, record.timeMs % 0x1_0000_0000, true);

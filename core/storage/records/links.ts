@@ -8,7 +8,8 @@ import { equalBytes } from '../../base/bytes.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX, FILE_CHUNK_BYTES } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
-import { errorCode, type FileStatus, type FileSystem, readRange } from '../fs/file-system.ts';
+import { type FileSource, readPart } from '../fs/damaged-files.ts';
+import { errorCode, type FileStatus, type FileSystem, withFile } from '../fs/file-system.ts';
 import { type FileNames, isFileName } from './file-names.ts';
 import { FILES_DIRECTORY } from './format.ts';
 
@@ -74,8 +75,8 @@ export async function replaceLink(
   assert(isFileName(name), () => `${JSON.stringify(name)} is not a valid log file name`);
   const target = linkPath(name);
   const [wanted, existing] = [await fileSystem.status(path), await fileSystem.status(target)];
-  if (wanted === null) throw new Error(`Cannot link ${target}: ${path} does not exist`);
-  if (existing?.identity === wanted.identity) return;
+  // The repair of a missing file links it again.
+  if (wanted === null || existing?.identity === wanted.identity) return;
   const isReplaceable =
     existing === null ||
     (await isDataFile(existing.identity, name)) ||
@@ -97,17 +98,13 @@ async function isCopy(
   original: string,
 ): Promise<boolean> {
   if (type !== 'file') return false;
-  const files = [await fileSystem.open(path, 'read'), await fileSystem.open(original, 'read')] as const;
-  try {
-    for (let at = 0; at < size; at += FILE_CHUNK_BYTES) {
-      const parts = files.map((file) => readRange(file, at, Math.min(FILE_CHUNK_BYTES, size - at)));
-      const [copyChunk, originalChunk] = await Promise.all(parts);
-      if (!equalBytes(copyChunk as Uint8Array, originalChunk as Uint8Array)) return false;
-    }
-    return true;
-  } finally {
-    for (const file of files) await file.close();
+  const files: FileSource = { use: (name, work) => withFile(fileSystem, name, 'read', work) };
+  for (let at = 0; at < size; at += FILE_CHUNK_BYTES) {
+    const read = (name: string) => readPart(files, name, at, Math.min(FILE_CHUNK_BYTES, size - at));
+    const [copy, expected] = await Promise.all([read(path), read(original)]);
+    if (copy.gap !== null || !equalBytes(copy.bytes, expected.bytes)) return false;
   }
+  return true;
 }
 
 /**

@@ -12,9 +12,10 @@
 import { CONCURRENT_FILE_OPERATIONS_MAX, CONCURRENT_LOG_WRITES_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
-import { isNoSpace } from '../fs/file-system.ts';
+import { isMissing, isNoSpace, withFile } from '../fs/file-system.ts';
 import type { StorageCounters } from '../interface.ts';
 import type { Space } from '../space.ts';
+import type { Damage } from './damage.ts';
 import type { FileNames } from './file-names.ts';
 import {
   createSegment,
@@ -43,6 +44,7 @@ export interface RecordParts extends Files {
   readonly logger: Logger;
   readonly layout: Layout;
   readonly reads: Reads;
+  readonly damage: Damage;
 }
 
 /** The segments that a snapshot's manifest needs, each with the start offset that the manifest records for its log. */
@@ -128,7 +130,7 @@ export class LogFiles {
     this.changed.add(log);
     await this.link(log).catch((error) => {
       // On a full disk, RecordWriter creates the link later.
-      if (!isNoSpace(error)) throw error;
+      if (!isNoSpace(error) && !isMissing(error)) throw error;
     });
   }
 
@@ -142,6 +144,30 @@ export class LogFiles {
   async create(segment: Segment): Promise<void> {
     this.claim(segment);
     await createSegment(this.#parts.handles, segment);
+  }
+
+  /** Creates those files of an existing segment that are missing. Returns true if there were any. */
+  async recreateMissing(log: Log, segment: Segment): Promise<boolean> {
+    const { fileSystem, fileName, handles } = this.#parts;
+    const name = fileName(log.name);
+    let isChanged = false;
+    for (const path of [dataPath(segment), indexPath(segment)]) {
+      if ((await fileSystem.status(path)) !== null) continue;
+      // The file's second name may have survived, with all its records.
+      const isLinked = path === dataPath(lastSegment(log)) && this.#owner(log.name) === log;
+      const link = isLinked ? await fileSystem.status(`${FILES_DIRECTORY}/${name}`) : null;
+      const hasSurvived = link?.type === 'file' && !(await this.#isDataFile(link.identity, name));
+      if (hasSurvived) await fileSystem.link(`${FILES_DIRECTORY}/${name}`, path);
+      else await withFile(fileSystem, path, 'create', async () => {});
+      handles.forget(path);
+      if (!hasSurvived && this.#linkedPaths.get(name) === path) this.#linkedPaths.delete(name);
+      segment.isInherited ||= hasSurvived;
+      isChanged = true;
+    }
+    if (!isChanged) return false;
+    this.changed.add(log);
+    await fileSystem.syncDirectory(STORE_DIRECTORY);
+    return true;
   }
 
   /** Links the log's name to its last segment, unless a newer log has the name. */
@@ -266,11 +292,16 @@ export class LogFiles {
   /** Makes the segments of a manifest's logs durable and pins them. Returns false if the server stops meanwhile. */
   async sync(logs: Iterable<Log>, isClosing: () => boolean): Promise<boolean> {
     const pins: Pins = new Map();
-    for (const log of logs) {
-      for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) pins.set(segment, log.syncFrom);
-    }
-    await forEachConcurrently(pins.keys(), CONCURRENT_LOG_WRITES_MAX, async (segment) => {
-      if (!isClosing()) await syncSegment(this.#parts.handles, segment);
+    await forEachConcurrently(logs, CONCURRENT_LOG_WRITES_MAX, async (log) => {
+      for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) {
+        pins.set(segment, log.syncFrom);
+        try {
+          if (!isClosing()) await syncSegment(this.#parts.handles, segment);
+        } catch (error) {
+          if (!isMissing(error)) throw error;
+          this.#parts.damage.suspect(log);
+        }
+      }
     });
     if (isClosing()) return false;
     await this.#syncDirectories();

@@ -10,7 +10,7 @@
  * is room again.
  */
 
-import { isNoSpace } from '../fs/file-system.ts';
+import { isMissing, isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import { diskBytes, loadBase, type Segment } from './format.ts';
 import { isPartial, type Log, neededFrom, positionAt, segmentAt } from './log.ts';
@@ -31,6 +31,8 @@ const TRIM_PAUSE_MS = 500;
 const GROWTH_MARGIN = 9 / 8;
 /** The delay after a rewrite that ran out of space. A quota, for example, does not show in the free space. */
 const NO_SPACE_RETRY_MS = 10_000;
+
+const isDamage = (error: unknown): error is Error => error instanceof DamageError || isMissing(error);
 
 interface Measured extends TrimmedPrefix {
   /** When the log was first seen with this start. */
@@ -72,6 +74,8 @@ export class Reclaimer {
       const isPressed = space.isShort || trimmed.bytes >= space.freeBytes;
       return isPressed && this.#splitter.isWorthwhile(log, trimmed) ? 'split' : 'wait';
     }
+    // A copy would take over the damage, and miss the repairs.
+    if (this.#parts.damage.isUnderRepair(log)) return 'wait';
     const freedShareMin = this.#hasRoomFor(2 * retainedBytes) ? FREED_SHARE_MIN : SCARCE_FREED_SHARE_MIN;
     if (isPartial(log) || trimmed.bytes >= Math.max(layout.segmentBytesMin, freedShareMin * retainedBytes))
       return 'rewrite';
@@ -100,11 +104,19 @@ export class Reclaimer {
       if (!this.#rewrites.has(log)) await this.#begin(log);
       await this.#continueRewrite(log);
     } catch (error) {
-      if (!(error instanceof DamageError)) throw error;
+      if (!isDamage(error)) throw error;
       const fields = { log: log.name, problem: error.message };
       this.#parts.logger.log('warn', 'trimmed records stay on the disk', fields);
+      if (this.#parts.damage.of(log).length === 0) this.#parts.damage.suspect(log);
     }
     if (!log.isDeleted) this.#reportPartial(log);
+  }
+
+  /** Called after a log's files were repaired, since a copy in progress may have the damage. */
+  async restart(log: Log): Promise<void> {
+    await this.#rewrites.get(log)?.abandon();
+    this.#rewrites.delete(log);
+    this.#files.changed.add(log);
   }
 
   async #begin(log: Log): Promise<void> {
@@ -139,9 +151,9 @@ export class Reclaimer {
       if (rewrite.isObsolete || space.isShort) await rewrite.abandon();
       else if (!(await rewrite.step())) this.#rewrites.set(log, rewrite);
     } catch (error) {
-      if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
+      if (!isNoSpace(error) && !isDamage(error)) throw error;
       await rewrite.abandon();
-      if (error instanceof DamageError) throw error;
+      if (isDamage(error)) throw error;
       this.#retryAt = clock.now() + NO_SPACE_RETRY_MS;
     }
     this.due.add(log);

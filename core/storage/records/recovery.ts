@@ -1,49 +1,41 @@
 /**
- * Finds the logs' segments at startup and checks them against the manifest. format.ts lists the states that a crash can
- * leave.
+ * Finds the logs' segments at startup. format.ts lists the states that a crash can leave.
  *
- * With many files, startup only checks that they exist. The scrubber (scrubber.ts) verifies them in the background, and
- * the WAL replay reuses leftover files instead of rewriting them.
+ * A start reads no records, so its time does not depend on their number: every read verifies them, and a check in the
+ * background finds damage (integrity/scrubber.ts). With many files, a start does not even open them, and the WAL replay
+ * reuses leftover files instead of rewriting them.
  */
 
-import { CONCURRENT_FILE_OPERATIONS_MAX, FILE_CHUNK_BYTES, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
+import { equalBytes } from '../../base/bytes.ts';
+import { CONCURRENT_FILE_OPERATIONS_MAX } from '../../base/limits.ts';
+import { INDEX_ENTRY_BYTES } from '../../base/record-page.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
+import { readPart } from '../fs/damaged-files.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
-import { DamageError } from '../interface.ts';
+import { DamageError, unlessDamaged } from '../interface.ts';
 import type { ManifestFiles } from '../snapshot-file.ts';
 import {
   dataPath,
+  encodePosition,
   type Files,
+  indexOffset,
   indexPath,
   loadBase,
   newSegment,
   ORIGIN,
-  type Position,
   parseIndexName,
-  readHeader,
-  readPosition,
-  type Segment,
   type SegmentName,
   STORE_DIRECTORY,
   truncateSegment,
 } from './format.ts';
-import { type Log, newLog, readLog, segmentAt, tailStart } from './log.ts';
+import { type Log, lastSegment, newLog } from './log.ts';
+import { readRun } from './runs.ts';
 import { hasVerifyMarker } from './verify-marker.ts';
-
-/** Records [from, to) that were not verified at startup. */
-export interface Unverified {
-  readonly log: Log;
-  readonly from: number;
-  readonly to: number;
-  /** The log's end in the manifest, if the segments were not checked against it at startup either. */
-  readonly end?: Position;
-}
 
 export interface RecoveredRecords {
   readonly logs: readonly Log[];
-  readonly unverified: readonly Unverified[];
-  /** True if there are too many files to check and repair them at start. */
+  /** True if there are too many files to undo the effects of a crash at the start. */
   readonly isRepairDeferred: boolean;
   /** The paths of all files in the store, and of those that the manifest does not need. */
   readonly found: readonly string[];
@@ -51,11 +43,11 @@ export interface RecoveredRecords {
   readonly generationMax: number;
 }
 
-/** Changes nothing. Throws a DamageError that names the file and the offset. */
+/** Changes nothing. Throws a DamageError only for files that belong to another history than the manifest. */
 export async function recoverRecords(
   { fileSystem, handles }: Files,
   manifest: { readonly logs: readonly LogInfo[] } & ManifestFiles,
-  limits: { readonly verifyBytesMax?: number; readonly logsMax?: number },
+  limits: { readonly logsMax?: number },
 ): Promise<RecoveredRecords> {
   const names = await fileSystem.list(STORE_DIRECTORY);
   const isTrusted = !hasVerifyMarker(names);
@@ -77,11 +69,10 @@ export async function recoverRecords(
     const timing = { from: manifest.timedFrom.get(info.id) ?? Number.POSITIVE_INFINITY };
     const segments = neededSegments(info, [firstSegment, ...candidates.filter(({ first }) => first > 0)]).map(
       (name) => {
-        const missing = [dataPath(name), indexPath(name)].filter((path) => !unusedPaths.delete(path));
+        for (const path of [dataPath(name), indexPath(name)]) unusedPaths.delete(path);
         // An empty segment may be torn, but its header can be rebuilt from the manifest.
         if (name.first > 0 && name.first === info.count)
           return { ...newSegment(name, timing, end), isInherited: isTrusted };
-        if (missing[0] !== undefined) throw new DamageError('it is missing', missing[0], 0);
         const base = name.first === 0 && info.start === 0 ? ORIGIN : null;
         return { ...newSegment(name, timing, base), exists: true, isInherited: true, isSynced: true };
       },
@@ -91,10 +82,9 @@ export async function recoverRecords(
   });
   // A log has at least two files.
   const isRepairDeferred = isTrusted && names.length > 2 * (limits.logsMax ?? Number.POSITIVE_INFINITY);
-  const unverified = isRepairDeferred
-    ? logs.map((log) => ({ log, from: log.start, to: log.end.ordinal, end: log.end }))
-    : await verify(handles, logs, limits.verifyBytesMax ?? VERIFY_AT_OPEN_BYTES);
-  return { logs, unverified, isRepairDeferred, found, leftovers: [...unusedPaths], generationMax };
+  if (!isRepairDeferred)
+    await forEachConcurrently(logs, CONCURRENT_FILE_OPERATIONS_MAX, (log) => checkHistory(handles, log));
+  return { logs, isRepairDeferred, found, leftovers: [...unusedPaths], generationMax };
 }
 
 function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]): SegmentName[] {
@@ -104,50 +94,25 @@ function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]
   return sorted.slice(sorted.findLastIndex(({ first }) => first <= start));
 }
 
-/** Verifies whole logs until `bytesMax` is used up, and only the tails of the rest. Returns the unverified ranges. */
-async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: number): Promise<Unverified[]> {
-  const unverified: Unverified[] = [];
-  let remainingBytes = bytesMax;
-  await forEachConcurrently(logs, CONCURRENT_FILE_OPERATIONS_MAX, async (log) => {
-    const { start, end } = log;
-    await checkSegments(handles, log, end);
-    const bytes = end.bytes - ((log.segments[0] as Segment).base as Position).bytes;
-    let from = start;
-    if (bytes <= remainingBytes) remainingBytes -= bytes;
-    else from = (await tailStart(handles, log, { from, end, bytesMax: FILE_CHUNK_BYTES })).ordinal;
-    if (from > start) unverified.push({ log, from: start, to: from });
-    while (from < end.ordinal) {
-      from += (await readLog(handles, log, { from, to: end.ordinal, bytesMax: FILE_CHUNK_BYTES })).records
-        .length;
-    }
-  });
-  return unverified;
-}
-
-/** Throws a DamageError unless each segment ends where the next begins, and the last one at the manifest's `end`. */
-export async function checkSegments(handles: HandleCache, log: Log, end: Position): Promise<void> {
-  const { start } = log;
-  const segments = log.segments.slice(segmentAt(log, start), segmentAt(log, end.ordinal) + 1);
-  let expected = end;
-  for (const segment of segments.filter(({ exists }) => exists).reverse()) {
-    const path = indexPath(segment);
-    const base = await readHeader(handles, segment);
-    if (base.ordinal > start && segment.first === 0) {
-      throw new DamageError(
-        `it begins with record ${base.ordinal}, but the snapshot needs the records from ${start}`,
-        path,
-        0,
-      );
-    }
-    segment.base = base;
-    const { ordinal } = expected;
-    const { bytes, chain } = await readPosition(handles, segment, ordinal);
-    if (bytes !== expected.bytes || chain !== expected.chain) {
-      const found = `record ${ordinal} begins at byte ${bytes} with chain value ${chain}`;
-      throw new DamageError(`${found}, not at byte ${expected.bytes} with ${expected.chain}`, path, 0);
-    }
-    expected = base;
-  }
+/**
+ * Throws if the last record is intact, but does not end where the manifest says. No failing disk does that, but files
+ * from another directory do, and every record in them would pass its own verification.
+ */
+async function checkHistory(handles: HandleCache, log: Log): Promise<void> {
+  const [segment, { ordinal }] = [lastSegment(log), log.end];
+  const base = await unlessDamaged(loadBase(handles, segment));
+  if (base === null || ordinal <= base.ordinal) return;
+  const at = indexOffset(segment, base, ordinal - 1);
+  const { bytes } = await readPart(handles, indexPath(segment), at, INDEX_ENTRY_BYTES);
+  if (equalBytes(bytes, encodePosition(log.end))) return;
+  if (
+    (await unlessDamaged(readRun(handles, segment, { from: ordinal - 1, to: ordinal, bytesMax: 0 }))) !== null
+  )
+    throw new DamageError(
+      `record ${ordinal - 1} is not the one that the snapshot has`,
+      indexPath(segment),
+      at,
+    );
 }
 
 /** Truncates whatever an earlier process wrote beyond the ends of a log's segments. */
@@ -158,10 +123,7 @@ export async function truncateInherited(files: Files, log: Log): Promise<void> {
     if (next !== undefined && next.generation !== segment.generation) continue;
     // If records are pending, the writer compares them with the existing contents.
     if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
-    await truncateSegment(
-      files,
-      segment,
-      next === undefined ? log.written : await loadBase(files.handles, next),
-    );
+    const end = next === undefined ? log.written : await unlessDamaged(loadBase(files.handles, next));
+    if (end !== null) await unlessDamaged(truncateSegment(files, segment, end));
   }
 }

@@ -15,7 +15,6 @@ import {
   loadBase,
   type Offsets,
   type Position,
-  readSegment,
   removeFile,
   type Segment,
   STORE_DIRECTORY,
@@ -63,11 +62,7 @@ export class Rewrite {
       const source = this.#source;
       const next = log.segments[log.segments.indexOf(source) + 1];
       const end = next === undefined ? log.written : await loadBase(handles, next);
-      if (!target.exists) {
-        // Verify the first record, because the new file's header comes from its index entry.
-        await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
-        await this.#files.create(target);
-      }
+      if (!target.exists) await this.#files.create(target);
       this.#copied = await copyRecords(handles, { source, target, from: this.#copied, end });
       await syncIfDue(handles, target);
       if (diskBytes(log, this.#copied, end) > 0) continue;

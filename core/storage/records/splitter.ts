@@ -14,7 +14,6 @@ import {
   diskBytes,
   loadBase,
   type Position,
-  readSegment,
   removeFile,
   type Segment,
   syncSegment,
@@ -62,8 +61,6 @@ export class RecordSplitter {
     const next = log.segments[at];
     const end = next === undefined ? log.written : await loadBase(handles, next);
     const from = await this.#pieceStart(log, trimmed, end);
-    // Verify the record at the split position, because the source is truncated according to its index entry.
-    await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
     const bytes = diskBytes(log, from, end);
     if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
     const piece = segmentFrom(log, from);

@@ -9,11 +9,13 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX } from '../../base/limits.ts';
-import type { RecordPage } from '../../base/record-page.ts';
+import type { RecordPage, RecordRun } from '../../base/record-page.ts';
 import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
-import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
+import type { FileSource } from '../fs/damaged-files.ts';
+import { DamagedRecordsError, type RecordsState, type RetentionSource, type Storage } from '../interface.ts';
 import type { ManifestFiles } from '../snapshot-file.ts';
+import { Damage } from './damage.ts';
 import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts';
 import { Layout } from './layout.ts';
 import {
@@ -29,18 +31,17 @@ import {
   readLogTimes,
 } from './log.ts';
 import type { RecordParts } from './log-files.ts';
-import { type RecoveredRecords, truncateInherited } from './recovery.ts';
-import { Scrubber } from './scrubber.ts';
-import { markForVerification } from './verify-marker.ts';
+import type { RecoveredRecords } from './recovery.ts';
 import { RecordWorker } from './worker.ts';
+
+/** What the objects of an unwritten record take, besides its data. */
+const PENDING_RECORD_BYTES = 256;
 
 export type StagedEffect = Parameters<Storage['stage']>[0][number];
 
-export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads'> {
+export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads' | 'damage'> {
   /** The segment size of the write-ahead log. */
   readonly segmentBytes: number;
-  /** True if other servers have replicas: if the scrubber finds corruption, the next start then fetches everything. */
-  readonly setsDamageAside: boolean;
 }
 
 function toRecordsState({ id, name, start, end }: Log): RecordsState {
@@ -48,20 +49,28 @@ function toRecordsState({ id, name, start, end }: Log): RecordsState {
 }
 
 export class RecordStore {
+  readonly damage: Damage;
+  readonly reads = new Reads();
+  /** The open files, which are read through the page cache. */
+  readonly handles: FileSource;
   readonly #parts: RecordParts;
   readonly #recovered: RecoveredRecords;
-  readonly #setsDamageAside: boolean;
   readonly #logs: Map<number, Log>;
   readonly #worker: RecordWorker;
   /** The last result of `firstTime`, since a listing of the logs may be polled. */
   readonly #firstTimes = new WeakMap<Log, { readonly start: number; readonly timeMs: number }>();
-  #scrubber: Scrubber | null = null;
   #holdCount = 0;
 
   private constructor(options: RecordStoreOptions, recovered: RecoveredRecords) {
-    this.#parts = { ...options, layout: new Layout(options.segmentBytes), reads: new Reads() };
+    this.damage = new Damage(options.logger);
+    this.handles = options.handles;
+    this.#parts = {
+      ...options,
+      layout: new Layout(options.segmentBytes),
+      reads: this.reads,
+      damage: this.damage,
+    };
     this.#recovered = recovered;
-    this.#setsDamageAside = options.setsDamageAside;
     this.#logs = new Map(recovered.logs.map((log) => [log.id, log]));
     this.#worker = new RecordWorker(this.#parts, recovered);
   }
@@ -76,7 +85,7 @@ export class RecordStore {
     }
     if (!recovered.isRepairDeferred) {
       await forEachConcurrently(recovered.logs, CONCURRENT_FILE_OPERATIONS_MAX, (log) =>
-        truncateInherited(options, log),
+        store.#worker.recover(log),
       );
       await store.#worker.files.sweep();
     }
@@ -85,8 +94,7 @@ export class RecordStore {
 
   /** Starts the background work. `onFatal` is called if the disk fails. */
   start(onFatal: (error: unknown) => void): void {
-    const { clock, fileSystem } = this.#parts;
-    const { logs, unverified, isRepairDeferred } = this.#recovered;
+    const { logs, isRepairDeferred } = this.#recovered;
     const worker = this.#worker;
     worker.onFatal = onFatal;
     for (const log of logs) {
@@ -94,12 +102,7 @@ export class RecordStore {
       if (!lastSegment(log).exists || (mayNeedRewrite && !isRepairDeferred)) worker.files.changed.add(log);
     }
     worker.startSoon();
-    this.#scrubber = new Scrubber(this.#parts, unverified, {
-      onChecked: (log) => worker.repair(log),
-      onDamage: async () => {
-        if (this.#setsDamageAside) await markForVerification(fileSystem, clock);
-      },
-    });
+    if (isRepairDeferred) worker.recoverLater(logs);
   }
 
   setRetentionSource(source: RetentionSource): void {
@@ -116,6 +119,15 @@ export class RecordStore {
     return this.#worker.writer.bufferedBytes;
   }
 
+  get bufferedCount(): number {
+    return this.#worker.writer.bufferedCount;
+  }
+
+  /** The memory that those records take. */
+  get bufferedMemoryBytes(): number {
+    return this.bufferedBytes + this.bufferedCount * PENDING_RECORD_BYTES;
+  }
+
   /** Bytes of deleted and trimmed segments that the next snapshot frees. */
   get replacedBytes(): number {
     return this.#worker.files.replacedBytes;
@@ -124,6 +136,36 @@ export class RecordStore {
   /** The state of every log, including records that are not written yet. */
   states(): RecordsState[] {
     return Array.from(this.#logs.values(), toRecordsState);
+  }
+
+  logs(): Log[] {
+    return [...this.#logs.values()];
+  }
+
+  log(id: number): Log | null {
+    return this.#logs.get(id) ?? null;
+  }
+
+  /** Repairs what needs no copy, if `files` shows that anything of it is damaged. */
+  async restore(log: Log, files: FileSource): Promise<void> {
+    const { repair } = this.#worker;
+    if (await this.reads.track(repair.needsRestoring(log, files)))
+      await this.#worker.runRepair(log, () => repair.restore(log, files));
+  }
+
+  /** Writes a copy over the damaged records with which it begins. Resolves to false if it was not used. */
+  install(log: Log, run: RecordRun): Promise<boolean> {
+    const { repair } = this.#worker;
+    const from = run.before.ordinal;
+    return this.#worker.runRepair(log, async () => {
+      const range = this.damage.at(log, from);
+      if (range === undefined || !(await repair.install(log, run))) return false;
+      this.damage.set(log, { from, to: from + run.count }, 'intact');
+      this.damage.countRepairs(Math.min(run.count, range.to - from));
+      // The copy may have cleared an unreadable block that held the header or the end of the index.
+      await repair.restore(log);
+      return true;
+    });
   }
 
   state(id: number): RecordsState | null {
@@ -155,19 +197,31 @@ export class RecordStore {
     return log;
   }
 
+  /** Tracks a read, and has the damage that it meets repaired. */
+  #track<T>(log: Log, read: Promise<T>): Promise<T> {
+    return this.reads.track(read).catch((error: unknown) => {
+      if (!(error instanceof DamagedRecordsError)) throw error;
+      // The other servers no longer have the records that are only held here.
+      if (log.isDeleted || error.from < log.start)
+        throw new RangeError(`Cannot read log ${log.id} from ${error.from}: the record was removed`);
+      this.damage.found(log, error);
+      const known = this.damage.at(log, error.from);
+      throw known?.isLost === true ? new DamagedRecordsError(error, known) : error;
+    });
+  }
+
   async read(id: number, range: Range): Promise<RecordPage> {
-    const { handles, reads } = this.#parts;
-    return reads.track(readLog(handles, this.#readableLog(id, range.from), range));
+    const log = this.#readableLog(id, range.from);
+    return this.#track(log, readLog(this.#parts.handles, log, range));
   }
 
   async readTimes(id: number, range: Omit<Range, 'bytesMax'>): Promise<readonly number[]> {
-    const { handles, reads } = this.#parts;
     const log = this.#readableLog(id, range.from);
     if (range.from < log.timing.from || range.to > log.end.ordinal)
       throw new RangeError(
         `Cannot read the times of log ${id} from ${range.from} to ${range.to}: it lacks some`,
       );
-    return reads.track(readLogTimes(handles, log, range));
+    return this.#track(log, readLogTimes(this.#parts.handles, log, range));
   }
 
   async firstTime(id: number): Promise<number | null> {
@@ -183,12 +237,11 @@ export class RecordStore {
 
   /** The bytes of all records before `ordinal`, and the chain value there. Rejects if the log lacks that position. */
   async before(id: number, ordinal: number): Promise<Omit<Position, 'ordinal'>> {
-    const { handles, reads } = this.#parts;
     const log = this.#readableLog(id, ordinal);
     if (ordinal > log.end.ordinal) {
       throw new RangeError(`Cannot seek to record ${ordinal} of log ${id}: it is beyond the end`);
     }
-    const { bytes, chain } = await reads.track(positionAt(handles, log, ordinal));
+    const { bytes, chain } = await this.#track(log, positionAt(this.#parts.handles, log, ordinal));
     return { bytes, chain };
   }
 
@@ -250,6 +303,7 @@ export class RecordStore {
         if (effect.offset < (log.staged ?? 0)) return log;
         appendRecord(log, effect);
         writer.bufferedBytes += effect.data.length;
+        writer.bufferedCount += 1;
         writer.dirty.add(log);
         return log;
       case 'delete':
@@ -342,7 +396,6 @@ export class RecordStore {
 
   /** Writes the remaining records, within the shutdown deadline. The next start replays the rest from the WAL. */
   async close(): Promise<void> {
-    await this.#scrubber?.close();
     await this.#worker.close();
   }
 

@@ -3,12 +3,9 @@
  *
  *   store/doubted   an empty file
  *
- * Startup then verifies all files, truncates them to the manifest, rewrites the rest, and removes the marker. It is
- * written in two cases:
- *
- * - After a failed sync. The kernel may keep serving cached bytes that never reached the disk, and the next sync
- *   succeeds without them. The marker need not be durable for this: a power loss also clears the cache.
- * - After corruption was found. The startup that verifies all files can then restore them from the other servers.
+ * Startup then truncates all files to the manifest, rewrites the rest, and removes the marker. It is written after a
+ * failed sync: the kernel may keep serving cached bytes that never reached the disk, and the next sync succeeds without
+ * them. The marker need not be durable, since a power loss also clears the cache.
  */
 
 import type { Clock } from '../../base/ports.ts';

@@ -1,7 +1,7 @@
 /**
- * The record store's worker. It reconciles the files with the in-memory logs, in rounds. A round frees space, writes
- * records, syncs for a snapshot, and reclaims trimmed records, in that order. It works from the current state
- * instead of a queue of operations, so a WAL replay skips changes that later entries undo.
+ * The record store's worker. It reconciles the files with the in-memory logs, in rounds. A round frees space, repairs
+ * damage, writes records, syncs for a snapshot, and reclaims trimmed records, in that order. It works from the current
+ * state instead of a queue of operations, so a WAL replay skips changes that later entries undo.
  *
  * Invariants:
  * - Only the worker changes files, one step at a time.
@@ -12,17 +12,20 @@ import {
   CLOSE_FILES_MS,
   CONCURRENT_FILE_OPERATIONS_MAX,
   FILE_CHUNK_BYTES,
+  LOGS_REPAIRED_AT_ONCE,
+  SCRUB_PAUSE_MS,
   SPACE_CHECK_MS,
+  UNWRITTEN_RECORDS_MAX,
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
-import { DamageError } from '../interface.ts';
 import { ClosingError } from '../space.ts';
 import { isPartial, type Log, lastSegment } from './log.ts';
 import { LogFiles, type RecordParts } from './log-files.ts';
 import { Reclaimer } from './reclaimer.ts';
 import { type RecoveredRecords, truncateInherited } from './recovery.ts';
+import { RecordRepair } from './repair.ts';
 import { markForVerification } from './verify-marker.ts';
 import { RecordWriter } from './writer.ts';
 
@@ -45,13 +48,17 @@ export interface SyncRequest {
 export class RecordWorker {
   readonly files: LogFiles;
   readonly writer: RecordWriter;
+  readonly repair: RecordRepair;
   /** The logs with deleted or trimmed records that are kept for a backup or a follower, by id. */
   readonly held = new Map<number, Log>();
   onFatal: (error: unknown) => void = () => {};
   readonly #parts: RecordParts;
   readonly #reclaimer: Reclaimer;
-  /** Recovered logs whose files are still to be repaired. */
-  readonly #unrepaired = new Set<Log>();
+  /** Recovered logs whose files may still be as a crash has left them. The next round takes those that are due. */
+  readonly #deferred: Log[] = [];
+  readonly #due: Log[] = [];
+  #deferredTimer: Timer | null = null;
+  readonly #repairs: { readonly log: Log; work(): Promise<boolean>; done(isChanged: boolean): void }[] = [];
   #syncRequest: SyncRequest | null = null;
   readonly #manifestEnds: { readonly isDurable: boolean; readonly done: () => void }[] = [];
   #isWriteDue = false;
@@ -67,7 +74,8 @@ export class RecordWorker {
   constructor(parts: RecordParts, recovered: RecoveredRecords) {
     this.#parts = parts;
     this.files = new LogFiles(parts, recovered);
-    this.writer = new RecordWriter(parts, this.files);
+    this.repair = new RecordRepair(parts, this.files);
+    this.writer = new RecordWriter(parts, this.files, this.repair);
     this.#reclaimer = new Reclaimer(parts, this.files);
   }
 
@@ -82,7 +90,8 @@ export class RecordWorker {
   /** Starts now if a log has changed or much data is pending, and otherwise after the batching delay. */
   startSoon(): void {
     const { clock } = this.#parts;
-    if (this.files.changed.size > 0 || this.writer.bufferedBytes >= LINGER_BYTES) return this.start();
+    const isMuch = this.writer.bufferedBytes >= LINGER_BYTES || this.writer.bufferedCount >= UNWRITTEN_RECORDS_MAX;
+    if (this.files.changed.size > 0 || isMuch) return this.start();
     if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
     if (this.#lingerTimer !== null || this.#isStopped) return;
     const waitMs = this.#lastWriteAt + LINGER_MS - clock.now();
@@ -90,10 +99,44 @@ export class RecordWorker {
     else this.#lingerTimer = clock.after(waitMs, () => this.start());
   }
 
-  /** Repairs the files and the name of a recovered log. */
-  repair(log: Log): void {
-    this.#unrepaired.add(log);
+  /** Brings a recovered log's files into the state that the manifest describes, as far as that needs no copy. */
+  async recover(log: Log): Promise<void> {
+    await this.#unlessFull(() => this.repair.restore(log));
+    await truncateInherited(this.#parts, log);
+  }
+
+  /** Recovers these logs in the background, a few at a time. */
+  recoverLater(logs: readonly Log[]): void {
+    this.#deferred.push(...logs);
+    if (this.#deferred.length === 0 || this.#isClosing || this.#isStopped) return;
+    this.#deferredTimer = this.#parts.clock.after(SCRUB_PAUSE_MS, () => {
+      this.#due.push(...this.#deferred.splice(0, LOGS_REPAIRED_AT_ONCE));
+      this.start();
+    });
+  }
+
+  /** Runs a repair of a log between two other steps. Resolves to false if it has changed nothing, or did not run. */
+  runRepair(log: Log, work: () => Promise<boolean>): Promise<boolean> {
+    if (this.#isStopped || this.#isClosing) return Promise.resolve(false);
     this.start();
+    return new Promise((done) => this.#repairs.push({ log, work, done }));
+  }
+
+  /** On a full disk, the next check or repair tries again. */
+  #unlessFull(work: () => Promise<boolean>): Promise<boolean> {
+    return work().catch((error: unknown) => {
+      if (isNoSpace(error)) return false;
+      throw error;
+    });
+  }
+
+  async #runRepairs(): Promise<void> {
+    for (const { log, work, done } of this.#repairs.slice()) {
+      const isChanged = !log.isDeleted && (await this.#unlessFull(work));
+      if (isChanged) await this.#reclaimer.restart(log);
+      this.#repairs.shift();
+      done(isChanged);
+    }
   }
 
   sync(request: SyncRequest): void {
@@ -160,6 +203,7 @@ export class RecordWorker {
     this.#isWriteDue = false;
     const mayHaveRoom = await this.#freeSpace();
     if (mayHaveRoom) writer.blockedBytes = null;
+    if (this.#repairs.length > 0) await this.#runRepairs();
     if ((isWriteDue || mayHaveRoom) && writer.dirty.size > 0) {
       this.#lastWriteAt = this.#parts.clock.now();
       if (await writer.writeRound(() => this.#isStopped)) this.#isWriteDue ||= writer.blockedBytes === null;
@@ -176,7 +220,7 @@ export class RecordWorker {
     for (const { isDurable } of ends) files.endManifest(isDurable);
     const isShort = () => writer.blockedBytes !== null || this.#parts.space.isShort;
     if (this.held.size > 0 && isShort()) this.releaseHeld();
-    await this.#repairAll();
+    await this.#recoverDue();
     const hasChanges = await this.#processChanges();
     const isRemoved = await files.removeRetired();
     for (const { done } of this.#manifestEnds.splice(0, ends.length)) done();
@@ -184,16 +228,14 @@ export class RecordWorker {
     return hasChanges || isRemoved || isSwept;
   }
 
-  async #repairAll(): Promise<void> {
-    const logs = this.#isClosing ? [] : [...this.#unrepaired].filter((log) => !log.isDeleted);
-    this.#unrepaired.clear();
+  async #recoverDue(): Promise<void> {
+    const hadDue = this.#due.length > 0;
+    const logs = this.#due.splice(0).filter((log) => !log.isDeleted && !this.#isClosing);
     await forEachConcurrently(logs, CONCURRENT_FILE_OPERATIONS_MAX, async (log) => {
-      await truncateInherited(this.#parts, log).catch((error) => {
-        // The scrubber has already reported the corruption.
-        if (!(error instanceof DamageError)) throw error;
-      });
+      await this.recover(log);
       this.files.changed.add(log);
     });
+    if (hadDue) this.recoverLater([]);
   }
 
   /** Processes created, trimmed and deleted logs. Returns true if there were any. */
@@ -280,6 +322,7 @@ export class RecordWorker {
   closing(): void {
     const { clock, logger } = this.#parts;
     this.#isClosing = true;
+    this.#deferredTimer?.cancel();
     this.#reviewTimer?.cancel();
     this.start();
     this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
@@ -300,6 +343,7 @@ export class RecordWorker {
   #endRequests(): void {
     this.#endSync(false);
     for (const { done } of this.#manifestEnds.splice(0)) done();
+    for (const { done } of this.#repairs.splice(0)) done(false);
   }
 
   async close(): Promise<void> {

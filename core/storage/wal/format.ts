@@ -67,6 +67,10 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(16, '0')}.wal`;
 }
 
+export function segmentPath(number: number): string {
+  return `${WAL_DIRECTORY}/${segmentName(number)}`;
+}
+
 /** Returns the number in a segment's name, or null if the name is not a segment's. */
 export function segmentNumber(name: string): number | null {
   const match = /^([0-9]{16})\.wal$/.exec(name);

@@ -6,6 +6,7 @@
  */
 
 import { discard } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
 import { type FileSystem, readWhole, TEMPORARY_SUFFIX } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
@@ -15,8 +16,8 @@ import {
   entryBytes,
   findRecord,
   type SegmentHeader,
-  segmentName,
   segmentNumber,
+  segmentPath,
   WAL_DIRECTORY,
   type WalRecord,
 } from './format.ts';
@@ -24,8 +25,10 @@ import {
 /** A segment that is retained. */
 export interface SegmentState {
   readonly number: number;
-  /** The size of its valid part. */
+  readonly path: string;
+  /** The size of its valid part, and the CRC-32C of that part, for a later check. */
   size: number;
+  checksum: number;
   /**
    * The highest index of a live (not superseded) entry in this segment or an earlier one. Once a snapshot reaches this
    * index, the segment can be removed.
@@ -41,8 +44,11 @@ export interface Skipped {
   readonly configuration: LogEntry | null;
 }
 
-/** The memory budget for entries while a long WAL is read, and the overhead per entry. */
-const RETAINED_BYTES_MAX = 8 * 1_048_576;
+/**
+ * The memory budget for entries while a long WAL is read, and the overhead per entry. The server applies the retained
+ * entries without a pause, and the tiny records in them then take forty times their size.
+ */
+const RETAINED_BYTES_MAX = 1_048_576;
 const ENTRY_OVERHEAD_BYTES = 300;
 
 export interface RecoveredLog {
@@ -116,7 +122,7 @@ class LogView {
   }
 
   get isSkipDue(): boolean {
-    return this.#addedBytes > RETAINED_BYTES_MAX / 16;
+    return this.#addedBytes > RETAINED_BYTES_MAX / 2;
   }
 
   /**
@@ -162,10 +168,6 @@ interface ParsedSegment {
   /** The end of the last nonzero byte after the valid part. */
   readonly tornEnd: number;
   readonly size: number;
-}
-
-function segmentPath(number: number): string {
-  return `${WAL_DIRECTORY}/${segmentName(number)}`;
 }
 
 /** Returns null at the end of the segment's valid part. */
@@ -338,7 +340,7 @@ export async function recoverLog(fileSystem: FileSystem, options: RecoveryOption
       if (onSkipped !== undefined && view.isSkipDue)
         await onSkipped(view.skip(Math.min(hardState.commitIndex, skipsTo), snapshotEnd, retainedBytes));
     }
-    segments.push({ number, size: end, lastIndex: view.lastIndex });
+    segments.push({ number, path, size: end, checksum: crc32c(bytes, 0, 0, end), lastIndex: view.lastIndex });
     previous = { header, last, end, tornEnd: findTornEnd(bytes, end), size: bytes.length };
     // The decoded entries are copies, so the segment's buffer can be freed.
     discard(bytes);

@@ -9,44 +9,12 @@
  */
 
 import fs from 'node:fs';
+import { ALIGNED_BYTES, returnAlignedMemory, takeAlignedMemory } from '../fs/aligned-memory.ts';
 import { closeDescriptor, fromCallback, openDescriptor } from '../fs/descriptors.ts';
 import { errorCode } from '../fs/file-system.ts';
 
 /** The unit of SD cards, and of most disks. A disk with larger sectors refuses such writes. */
 const SECTOR_BYTES = 512;
-/** The size of the aligned buffer: one page of WebAssembly memory. */
-const MEMORY_BYTES = 65_536;
-
-/** Node's types do not declare WebAssembly. */
-interface WebAssemblyApi {
-  readonly Memory: new (pages: {
-    readonly initial: number;
-    readonly maximum: number;
-  }) => { readonly buffer: ArrayBuffer };
-}
-
-/**
- * Buffers of closed writers, for reuse. Each reserves 10 GB of address space until it is garbage collected, and a
- * process on a Raspberry Pi may have only 512 GB.
- */
-const freeBuffers: Uint8Array[] = [];
-
-/**
- * O_DIRECT needs a sector-aligned buffer, and in Node only WebAssembly memory is always aligned. Returns null if
- * WebAssembly is unavailable or the address space is exhausted.
- */
-function alignedMemory(): Uint8Array | null {
-  const reused = freeBuffers.pop();
-  if (reused !== undefined) return reused;
-  const { WebAssembly } = globalThis as unknown as { WebAssembly?: WebAssemblyApi };
-  if (WebAssembly === undefined) return null;
-  try {
-    return new Uint8Array(new WebAssembly.Memory({ initial: 1, maximum: 1 }).buffer);
-  } catch (error) {
-    if (error instanceof RangeError) return null;
-    throw error;
-  }
-}
 
 export class SectorWriter {
   readonly #descriptor: number;
@@ -66,13 +34,13 @@ export class SectorWriter {
   /** Resolves to null if the platform or the file system does not support direct I/O. */
   static async open(path: string): Promise<SectorWriter | null> {
     const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants;
-    const memory = process.platform === 'linux' ? alignedMemory() : null;
+    const memory = takeAlignedMemory();
     if (memory === null) return null;
     try {
       return new SectorWriter(await openDescriptor(path, O_RDWR | O_DSYNC | O_DIRECT), memory);
     } catch {
       // Fall back to buffered writes. If the error is not specific to direct I/O, it will recur there.
-      freeBuffers.push(memory);
+      returnAlignedMemory(memory);
       return null;
     }
   }
@@ -89,7 +57,7 @@ export class SectorWriter {
     const prefixBytes = position % SECTOR_BYTES;
     const start = position - prefixBytes;
     const size = Math.ceil((prefixBytes + record.length) / SECTOR_BYTES) * SECTOR_BYTES;
-    if (this.#isUnsupported || size > MEMORY_BYTES || start + size > zerosUntil) return false;
+    if (this.#isUnsupported || size > ALIGNED_BYTES || start + size > zerosUntil) return false;
     const memory = this.#memory;
     const isPrefixCached = this.#end === position;
     this.#end = null;
@@ -124,6 +92,6 @@ export class SectorWriter {
 
   async close(): Promise<void> {
     await closeDescriptor(this.#descriptor);
-    freeBuffers.push(this.#memory);
+    returnAlignedMemory(this.#memory);
   }
 }

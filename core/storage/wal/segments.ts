@@ -13,16 +13,24 @@
 
 import { assert } from '../../base/assert.ts';
 import { Writer } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
 import { PREALLOCATE_BYTES, PREALLOCATE_RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
-import { type FileSystem, isNoSpace, type OpenFile, writeAtomically } from '../fs/file-system.ts';
+import {
+  type FileSystem,
+  isNoSpace,
+  type OpenFile,
+  removeIfPresent,
+  writeAtomically,
+} from '../fs/file-system.ts';
 import type { StorageCounters } from '../interface.ts';
 import {
   encodeSegmentHeader,
   SALT_BYTES,
   type SegmentHeader,
   segmentName,
+  segmentPath,
   stampRecord,
   WAL_DIRECTORY,
   type WalPosition,
@@ -120,6 +128,10 @@ export class WalSegments {
     return this.#current.size;
   }
 
+  get files(): readonly SegmentState[] {
+    return this.#segments;
+  }
+
   /** The size of all segments. */
   get bytes(): number {
     let bytes = 0;
@@ -146,13 +158,15 @@ export class WalSegments {
    * `rollBack`.
    */
   async append(body: RecordBody): Promise<void> {
-    this.#file ??= await this.#fileSystem.open(`${WAL_DIRECTORY}/${segmentName(this.number)}`, 'write');
+    this.#file ??= await this.#fileSystem.open(this.#current.path, 'write');
     const file = this.#file;
     const offset = this.size;
     writeRecord(this.#writer, this.#header, { ...body, durableUpTo: this.#durableUpTo });
     const { size } = this.#writer;
+    let { checksum } = this.#current;
     await this.#writer.lend(async (record) => {
       stampRecord(this.#header, offset, record);
+      checksum = crc32c(record, checksum);
       if (offset + size > this.#fileEnd) await this.#preallocate(file, size);
       this.#countSync(await this.#timed(() => file.writeDurably(record, offset, this.#fileEnd)));
       this.#fileEnd = Math.max(this.#fileEnd, offset + size);
@@ -160,6 +174,7 @@ export class WalSegments {
     this.#counters.writes += 1;
     this.#sealed = body.type === 'seal';
     this.#current.size = offset + size;
+    this.#current.checksum = checksum;
     this.#durableUpTo = { segment: this.number, offset: this.size };
   }
 
@@ -249,7 +264,8 @@ export class WalSegments {
     this.#fileEnd = size;
     this.preallocates = true;
     this.#sealed = false;
-    this.#segments.push({ number, size, lastIndex: last.index });
+    const checksum = crc32c(encodeSegmentHeader(header));
+    this.#segments.push({ number, path: segmentPath(number), size, checksum, lastIndex: last.index });
     this.#durableUpTo = { segment: number, offset: size };
     await previousFile?.close();
   }
@@ -271,7 +287,7 @@ export class WalSegments {
     while (this.#segments.length > 1) {
       const oldest = this.#segments[0] as SegmentState;
       if (oldest.lastIndex > index) break;
-      await this.#fileSystem.remove(`${WAL_DIRECTORY}/${segmentName(oldest.number)}`);
+      await removeIfPresent(this.#fileSystem, oldest.path);
       this.#segments.shift();
       removedCount += 1;
     }

@@ -15,6 +15,7 @@ import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
 import { type FileSystem, isNoSpace } from '../fs/file-system.ts';
+import type { KnownBytes } from '../integrity/scrubber.ts';
 import type { Durable, StorageCounters, WriteNumber } from '../interface.ts';
 import { ClosingError, type Space } from '../space.ts';
 import { WalIndex } from './entry-index.ts';
@@ -109,6 +110,10 @@ export class Wal {
 
   get fileBytes(): number {
     return this.#segments.bytes;
+  }
+
+  get files(): readonly KnownBytes[] {
+    return this.#segments.files;
   }
 
   /** The number of the segment that is being written. */
@@ -288,24 +293,49 @@ export class Wal {
   /**
    * Starts a new segment unless the current one is empty, so that a snapshot can replace the old ones. Returns false if
    * the disk is full.
+   *
+   * With `laterEntries`, which are the entries after that snapshot, it always starts one and writes them again, so that
+   * the snapshot replaces all old segments. Recovery relies on no committed entry being written twice.
    */
-  rotate(): Promise<boolean> {
+  rotate(laterEntries?: readonly LogEntry[]): Promise<boolean> {
+    const entries = laterEntries ?? [];
+    const last = entries.at(-1);
+    const isCurrent =
+      last === undefined || (last.index === this.#lastEntry.index && last.term === this.#lastEntry.term);
+    if (!isCurrent) return Promise.resolve(false);
+    for (const { data } of entries) hold(data);
     return this.#task(async () => {
-      if (this.#segments.isEmpty) return true;
-      for (;;) {
-        try {
-          await this.#nextSegment();
-          return true;
-        } catch (error) {
-          if (!isNoSpace(error)) {
-            this.#fail(error);
-            throw error;
-          }
-          this.#counters.noSpace += 1;
-          if (!(await this.#space.makeRoom(0))) return false;
-        }
-      }
+      const mayStay = this.#segments.isEmpty && laterEntries === undefined;
+      if (!mayStay && !(await this.#tryWhileFull(() => this.#nextSegment()))) return false;
+      if (last === undefined) return true;
+      const append = () =>
+        this.#segments.append({ type: 'batch', hardState: null, entries }).catch(async (error: unknown) => {
+          if (isNoSpace(error)) await this.#segments.rollBack();
+          throw error;
+        });
+      if (!(await this.#tryWhileFull(append))) return false;
+      this.#segments.recordEntries((entries[0] as LogEntry).index, last.index);
+      return true;
+    }).finally(() => {
+      for (const { data } of entries) release(data);
     });
+  }
+
+  /** Retries `work` while the reserve file can make room. Returns false if it cannot. */
+  async #tryWhileFull(work: () => Promise<void>): Promise<boolean> {
+    for (;;) {
+      try {
+        await work();
+        return true;
+      } catch (error) {
+        if (!isNoSpace(error)) {
+          this.#fail(error);
+          throw error;
+        }
+        this.#counters.noSpace += 1;
+        if (!(await this.#space.makeRoom(0))) return false;
+      }
+    }
   }
 
   /**

@@ -30,7 +30,7 @@ function entryAt(index: number): LogEntry {
 }
 
 for (const { snapshotAt, commitIndex, replayedTo } of [
-  { snapshotAt: 4, commitIndex: LAST, replayedTo: LAST - 8 },
+  { snapshotAt: 4, commitIndex: LAST, replayedTo: LAST - 1 },
   { snapshotAt: 0, commitIndex: 9, replayedTo: 9 },
 ]) {
   test(`replayBacklog: applies a long log's older entries from the disk, at most up to commit index ${commitIndex}`, async (t) => {

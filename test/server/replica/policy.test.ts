@@ -124,19 +124,6 @@ test("Policy: a leader with an unhealthy disk stays leader if no other member's 
   }
 });
 
-test('Policy: a leader whose records are corrupt transfers leadership, and waits before it tries again', (t) => {
-  const { policy, transfers, clock } = leader({ space: 'ok', stalledMs: 0 }, [
-    { ...HEALTHY, roomy: false, matchIndex: 9 },
-    { ...HEALTHY, matchIndex: 8 },
-  ]);
-  for (const ms of [0, 4_999, 1]) {
-    clock.advance(ms);
-    policy.transferAfterCorruption('store/1-1.data is damaged at offset 0');
-    t.is(transfers.length, ms === 1 ? 2 : 1);
-  }
-  t.deepEqual(transfers, ['n3', 'n3']);
-});
-
 test('Policy: a leader whose disk stalls transfers leadership to a voter whose disk does not', (t) => {
   const { policy, transfers } = leader({ space: 'ok', stalledMs: 1_500 }, [
     { ...HEALTHY, stalledMs: 1_200, matchIndex: 9 },

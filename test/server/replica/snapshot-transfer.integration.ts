@@ -158,9 +158,6 @@ async function fetchFrom(
           if (index === null) sender.begin(node);
           else isFinished = true;
         },
-        unreadable: (error) => {
-          throw error;
-        },
       },
       peers: {
         send: (_node, message, over = () => {}) => {

@@ -68,7 +68,7 @@ async function install(
         mayLead = isFit;
       },
     },
-    storage: { ...ROOMY, fileStates: () => [], saveSnapshot },
+    storage: { ...ROOMY, integrity: { needsRewrite: false }, fileStates: () => [], saveSnapshot },
     diskAdmission: { followerFreeBytes: ROOMY.room.bytes, snapshotFreeBytes: ROOMY.room.bytes },
     afterEntries: 1,
     replica: {
@@ -132,7 +132,7 @@ test('Snapshots: a server takes none while an aborted fetch has left its files a
   };
   const snapshots = new Snapshots({
     raft: { snapshotIndex: 0, log: { term: () => 1, configurationAt: () => CONFIGURATION } },
-    storage: { ...ROOMY, fileStates: () => files, saveSnapshot },
+    storage: { ...ROOMY, integrity: { needsRewrite: false }, fileStates: () => files, saveSnapshot },
     logger: SILENT_LOGGER,
     clock,
     pauseAwareClock: clock,

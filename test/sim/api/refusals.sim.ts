@@ -13,6 +13,7 @@ import { Coverage } from './reach.ts';
 const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
   'internal-error': 'only a bug causes it, so the simulation fails on it',
   damaged: 'the generator corrupts no disk, so the simulation fails on it',
+  'records-lost': 'the generator corrupts no disk',
   'shutting-down':
     'a server reports it only to a request whose confirmation is pending at the instant it stops',
   'below-window': 'a server drops such a request without a response',

@@ -22,6 +22,7 @@ import type { Counters } from '../../counters.ts';
 import type { RealTime } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
 import type { Policy } from '../policy.ts';
+import type { Repair } from '../repair.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import type { Succession } from '../succession.ts';
 import type { Activity } from '../time/activity.ts';
@@ -41,6 +42,7 @@ export interface PeerServiceOptions {
   readonly policy: Policy;
   readonly diskAdmission: DiskAdmission;
   readonly snapshots: Snapshots;
+  readonly repair: Pick<Repair, 'receive'>;
   readonly activity: Activity;
   readonly succession: Succession;
   readonly trace: TraceBuffer;
@@ -136,6 +138,10 @@ export class PeerService {
       case 'successors':
         peers.recordContact(value.from.node, remote);
         return this.#options.succession.receive(value);
+      case 'copy-fetch':
+      case 'copy':
+      case 'no-copy':
+        return this.#options.repair.receive(value);
       case 'room':
         return this.#options.diskAdmission.recordSpaceReport(value);
       case 'no-member':

@@ -7,6 +7,7 @@
  * the parts in flight and does not send them twice.
  */
 
+import { DamageError } from '../../../base/errors.ts';
 import {
   PAGE_RECORDS_MAX,
   RECORD_BYTES_MAX,
@@ -61,8 +62,6 @@ export interface SnapshotSource {
   take(): Promise<Capture>;
   /** Reports that the follower installed the snapshot at `index`, or that the transfer failed (null). */
   finished(node: string, index: number | null): void;
-  /** Reports that records which a follower requested are corrupt or unreadable. The follower will retry. */
-  unreadable(error: Error): void;
 }
 
 export interface SnapshotSenderOptions {
@@ -230,7 +229,11 @@ export class SnapshotSender {
       // offers a newer snapshot.
       if (error instanceof RangeError) return this.begin(fetch.from.node);
       offer.readAhead = null;
-      this.#options.source.unreadable(error as Error);
+      // The follower retries. Meanwhile the storage repairs damaged records, and lost ones wait for a trim.
+      if (!(error instanceof DamageError))
+        this.#options.logger.log('warn', 'cannot read records for a snapshot', {
+          problem: (error as Error).message,
+        });
     }
   }
 

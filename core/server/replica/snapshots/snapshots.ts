@@ -11,12 +11,17 @@ import type { ByteSource, StreamReader } from '../../../base/byte-streams.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
 import type { Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
-import { FOLLOWER_STUCK_MS, LARGE_ENTRIES_AWAIT_MEMBER_MS, TRIM_SETTLE_MS } from '../../../base/timeouts.ts';
+import {
+  FOLLOWER_STUCK_MS,
+  LARGE_ENTRIES_AWAIT_MEMBER_MS,
+  NO_SPACE_RETRY_MS,
+  TRIM_SETTLE_MS,
+} from '../../../base/timeouts.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import { Machine } from '../../../state-machine/machine.ts';
-import type { Storage } from '../../../storage/interface.ts';
+import type { NewSnapshot, Storage } from '../../../storage/interface.ts';
 import type { SnapshotHead } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import { readMachine } from '../../../wire/snapshot-codec.ts';
@@ -77,6 +82,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   #saving = false;
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
+  #rewrittenAt = Number.NEGATIVE_INFINITY;
   #isStateless = false;
   /**
    * How much smaller the offered state is than the local one. The snapshot's records may use that much of the reserved
@@ -123,8 +129,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     this.#options.raft.snapshotFinished(node, index);
   }
 
-  unreadable(error: Error): void {
-    this.#options.policy.transferAfterCorruption(error.message);
+  get isFetching(): boolean {
+    return this.#receiver.isFetching;
   }
 
   /** True while the leader's snapshot replaces this server's state. Nothing may be appended meanwhile. */
@@ -249,20 +255,34 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * loop.
    */
   saveIfDue(): void {
-    const { raft, storage, replica, onFatal } = this.#options;
+    const { raft, storage, replica, clock, onFatal } = this.#options;
     if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;
     storage.expectSnapshot(this.#schedule.stateBytes);
     const replayCost = replica.machine.replayCost - this.#savedReplayCost;
-    if (this.#saving || !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex, replayCost)) return;
+    if (this.#saving) return;
+    const rewrites = this.#isRewriteDue;
+    if (!rewrites && !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex, replayCost)) return;
     const head = this.#head();
     const logs = manifestOf(storage, head.logs);
     if (logs === null) return;
     this.#saving = true;
-    this.#save({ ...head, logs })
+    if (rewrites) this.#rewrittenAt = clock.now();
+    this.#save({
+      ...head,
+      logs,
+      ...(rewrites && { laterEntries: raft.log.slice(head.index + 1, raft.log.lastIndex + 1) }),
+    })
       .catch((error: unknown) => onFatal(error instanceof Error ? error : new Error(String(error))))
       .finally(() => {
         this.#saving = false;
       });
+  }
+
+  /** Whether to replace a damaged WAL, snapshot or identity now. Only uncommitted entries may be written again. */
+  get #isRewriteDue(): boolean {
+    const { raft, storage, clock, replica } = this.#options;
+    if (!storage.integrity.needsRewrite || clock.now() - this.#rewrittenAt < NO_SPACE_RETRY_MS) return false;
+    return replica.appliedIndex > 0 && replica.appliedIndex === raft.commitIndex;
   }
 
   /**
@@ -270,11 +290,12 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * servers were faster, applied entries may not be durable here yet. The storage makes them durable before the
    * snapshot.
    */
-  async #save(head: SnapshotHead): Promise<void> {
+  async #save(head: Omit<NewSnapshot, 'machine'>): Promise<void> {
     const { raft, storage, clock, logger, replica } = this.#options;
     const { replayCost } = replica.machine;
     const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
     if (saved) this.#savedReplayCost = replayCost;
+    if (!storage.integrity.needsRewrite) this.#rewrittenAt = Number.NEGATIVE_INFINITY;
     this.#schedule.recordAttempt(saved);
     if (replica.hasEnded) return;
     if (saved) return raft.compact(head.index, clock.now());
