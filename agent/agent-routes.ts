@@ -4,6 +4,7 @@ import { nodeClock } from '../core/node/clock.ts';
 import { ownNames } from '../http/own-names.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
+import { LabBitFlip } from './cluster/lab-bit-flip.ts';
 import { Recordings } from './cluster/recordings.ts';
 import type { Watch } from './cluster/watch.ts';
 import { ClusterFacts } from './cluster-facts.ts';
@@ -19,7 +20,7 @@ import { GatewayProxy } from './console/gateway-proxy.ts';
 import { Inventory } from './console/inventory.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Authenticator } from './http/authenticator.ts';
-import { takeLabCommand } from './lab-variable.ts';
+import { takeLabCommand, takeLabFolder } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
 import { buildSample, type Labels } from './metrics/sample.ts';
@@ -65,6 +66,11 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
         others.latestReports.flatMap(({ report: { node, scenario } }) =>
           node.agent === null ? [] : [{ node: node.id, url: node.agent, scenario }],
         ),
+    }),
+    bitFlip: new LabBitFlip({
+      labFolder: takeLabFolder(),
+      keyFile: config.keyFile,
+      view: () => watch.view(),
     }),
     recordings: new Recordings({
       clock: nodeClock,

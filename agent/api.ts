@@ -11,6 +11,7 @@
  * - `GET /api/recording` returns a Recording of the cluster, or with `?here=1` of the local server.
  * - `POST /api/paused-holder` with `{ "lock": NAME }` makes the lab pause a holder of that lock until its lease has
  *   expired. The lock must be `pausable`.
+ * - `POST /api/flipped-bit` with `{ "node": NAME }` damages a record of that server, in a lab only.
  * - console-api.ts and console/gateway-proxy.ts describe the routes behind the console's other pages.
  *
  * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
@@ -118,6 +119,8 @@ export interface NodeView {
   readonly isDiskReadOnly?: boolean | undefined;
   /** Present while an operation of that disk has been in flight for over 10 s. */
   readonly isDiskStalled?: boolean | undefined;
+  /** How many records and files the server has repaired on its disk. Absent if there are none. */
+  readonly diskRepairs?: number | undefined;
   /**
    * Time since the server last responded to this agent, or null if it never has. The other fields are from that
    * response.
@@ -283,6 +286,7 @@ export type TimelineEventKind =
   | 'lease-expired'
   | 'append-refused'
   | 'members'
+  | 'repair'
   | 'standstill'
   | 'scenario'
   | 'verdict';

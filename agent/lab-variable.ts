@@ -1,12 +1,16 @@
-/** The environment variable in which a lab passes its restart command to its agents, for the console to show. */
+/** The environment variables in which a lab passes its restart command and its folder to its agents. */
 
 import process from 'node:process';
 
 export const LAB_VARIABLE = 'BRAMBLE_LAB_COMMAND';
+export const LAB_FOLDER_VARIABLE = 'BRAMBLE_LAB_FOLDER';
 
-/** Returns the lab's restart command, or null outside a lab. Unsets it, so that child processes do not inherit it. */
-export function takeLabCommand(): string | null {
-  const command = process.env[LAB_VARIABLE];
-  delete process.env[LAB_VARIABLE];
-  return command ?? null;
+/** Returns null outside a lab. Unsets the variable, so that child processes do not inherit it. */
+function take(name: string): string | null {
+  const value = process.env[name];
+  delete process.env[name];
+  return value ?? null;
 }
+
+export const takeLabCommand = (): string | null => take(LAB_VARIABLE);
+export const takeLabFolder = (): string | null => take(LAB_FOLDER_VARIABLE);

@@ -17,6 +17,12 @@
         tasks_from: look
         public: true
 
+    - name: Look for unrepaired damage on the members that stay
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: reset-check
+      when: groups['bramble'] | difference(ansible_play_hosts_all) | length > 0 and inventory_hostname in groups['bramble']
+
     - name: Ask for confirmation
       ansible.builtin.pause:
         prompt: |-

@@ -20,6 +20,7 @@ import {
   examineThroughAgent,
 } from '../node-manager/diagnosis/examine.ts';
 import { remedyForStray } from '../node-manager/diagnosis/stray-servers.ts';
+import { diskFacts } from '../problems/disk-facts.ts';
 import { fullness } from '../problems/rules/cluster.ts';
 import { describeClusterBackups } from '../service-manager/status/backups.ts';
 import { describeMissing, serviceLines } from '../service-manager/status/summary.ts';
@@ -92,11 +93,22 @@ function noteLines({ status, facts, unchecked }: Examination, isTerminal: boolea
     ...pathSizes(status)
       .filter(({ lostBytes }) => !isTerminal || lostBytes > 0)
       .map(describeDatagramSize),
+    ...describeDisks(status),
     ...(backup === null ? [] : [describeBackup(backup)]),
     ...(facts.backups ? [describeClusterBackups(facts.backups, compactDuration)] : []),
     ...(raiseNotice === null ? [] : [`\`bramble cluster-version raise\` is due: ${raiseNotice}`]),
     ...(unchecked === null ? [] : [unchecked]),
   ];
+}
+
+function describeDisks({ servers }: ClusterStatus): string[] {
+  const disks = servers.flatMap(({ status }) => {
+    const disk = status && diskFacts(status);
+    if (!disk) return [];
+    const checked = disk.checkedMsAgo === undefined ? 'not yet' : `${compactDuration(disk.checkedMsAgo)} ago`;
+    return `${status.node} ${checked}, ${disk.repairs} ${disk.repairs === 1 ? 'repair' : 'repairs'}`;
+  });
+  return disks.length === 0 ? [] : [`disks checked: ${disks.join('; ')}`];
 }
 
 /** Rethrows the command's error, with the cause if an agent knows it, or with the way to a lab that the user may mean. */

@@ -6,6 +6,7 @@ import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE } from './commands/auto-backup.
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { BENCH } from './commands/bench.ts';
 import { BY_HAND_COMMANDS } from './commands/by-hand.ts';
+import { CHECK_DISKS } from './commands/check-disks.ts';
 import { CHECK_HEALTH, RUN_CHECK } from './commands/check-health.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
@@ -111,6 +112,7 @@ export const COMMANDS: readonly Command[] = [
   MEMBERS_ADD,
   MEMBERS_REMOVE,
   TRANSFER_LEADER,
+  CHECK_DISKS,
   KEY_NEW,
   KEY_DERIVE,
   DOCTOR,

@@ -155,6 +155,9 @@ function diskExpressions(promql: Promql) {
   return {
     fsyncP99: quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket'),
     fsyncBuckets: `sum by (le) (increase(${raw('bramble_fsync_duration_seconds_bucket')}[${window}]))`,
+    diskCheckAge: byNode('max', series('bramble_disk_check_age_seconds')),
+    diskDamage: byNode('max', series('bramble_disk_damaged_records')),
+    diskRepairs: byNode('max', series('bramble_disk_repairs_total')),
     diskFree: byNode('min', series('bramble_disk_free_bytes')),
     /** The free fraction of the node's fullest disk. */
     storageFree: byNode(

@@ -91,6 +91,36 @@ export const node = dashboard({
           thresholds: ['orange', [60, 'green']],
           noData: ['no data', 'red'],
         }),
+        stat({
+          title: 'Last disk check',
+          description:
+            'Time since the server finished reading all its files, which it does after a start and once a week. More than eight days is bad: the check does not finish.',
+          unit: 's',
+          width: 8,
+          queries: [{ expression: now.diskCheckAge, legend: 'age' }],
+          thresholds: ['green', [8 * 86_400, 'orange']],
+          noData: ['none yet', 'transparent'],
+        }),
+        stat({
+          title: 'Disk repairs',
+          description:
+            'Records and files that the server has ever repaired on this disk. Any is bad: replace the SD card.',
+          unit: 'none',
+          width: 8,
+          queries: [{ expression: now.diskRepairs, legend: 'repairs' }],
+          thresholds: ['green', [1, 'orange']],
+          noData: ['unknown', 'transparent'],
+        }),
+        stat({
+          title: 'Damaged records',
+          description:
+            'Records that wait for an intact copy from another server. Any is bad: start the servers that are down.',
+          unit: 'none',
+          width: 8,
+          queries: [{ expression: now.diskDamage, legend: 'records' }],
+          thresholds: ['green', [1, 'red']],
+          noData: ['unknown', 'transparent'],
+        }),
         timeSeries({
           title: 'Temperature',
           description:

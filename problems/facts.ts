@@ -33,6 +33,26 @@ export interface TableFacts {
   readonly unit: 'bytes' | 'entries';
 }
 
+/** The first records [from, to) of a log that no member has intact. `start` is the log's oldest record. */
+export interface LostFacts {
+  readonly log: string;
+  readonly start: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** What the checks of a server's disk have found. */
+export interface DiskFacts {
+  /** How many records and files are damaged, including the lost records. */
+  readonly damaged: number;
+  readonly lostRecords: number;
+  readonly lost: readonly LostFacts[];
+  /** How many records and files have ever been repaired on this disk. */
+  readonly repairs: number;
+  readonly repairedMsAgo?: number | undefined;
+  readonly checkedMsAgo?: number | undefined;
+}
+
 /** What one status of a server says. */
 export interface ServerFacts {
   readonly leader: string | null;
@@ -48,6 +68,8 @@ export interface ServerFacts {
   readonly space?: 'low' | 'full' | undefined;
   /** The age of the disk operation in flight. An agent adds the stall that it directly follows. */
   readonly diskStalledMs?: number | undefined;
+  /** Absent if the disk has never had damage. */
+  readonly disk?: DiskFacts | undefined;
   /** Those that are more than half full. */
   readonly tables?: readonly TableFacts[] | undefined;
   /** The members of another cluster that call this server as one of theirs. */

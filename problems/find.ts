@@ -2,6 +2,7 @@
 
 import type { Facts } from './facts.ts';
 import { leadership, limits, tolerance, writes } from './rules/cluster.ts';
+import { damage } from './rules/damage.ts';
 import type { Cause, Finding, Rule } from './rules/finding.ts';
 import { cuts, delays, losses, wrongKeys } from './rules/network.ts';
 import { disks, faults, lag, machines, outages } from './rules/nodes.ts';
@@ -37,6 +38,7 @@ export interface Problem {
 const RULES: readonly Rule[] = [
   wrongKeys,
   disks,
+  damage,
   machines,
   faults,
   outages,

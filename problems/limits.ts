@@ -15,6 +15,8 @@ export const LIMITS = {
   repeats: { share: 0.1, perSecond: 0.25 },
   /** `slowMs` is a bound of the histogram of syncs. */
   disk: { stalledMs: DISK_STALLED_MS, slowMs: 100, slowSyncs: 2, alertMs: 500, alertStalledMs: 5_000 },
+  /** Two weekly checks must pass without a repair. */
+  repairedWithinMs: 15 * 86_400_000,
   freeShare: 0.1,
   tableShare: 0.8,
   /** A table of bytes is full once the largest entry no longer fits. */

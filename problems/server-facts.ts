@@ -5,6 +5,7 @@
 
 import type { OtherServer, ServerStatus } from '../core/index.ts';
 import { tableUsage } from '../host/io/tables.ts';
+import { diskFacts } from './disk-facts.ts';
 import type { LinkFacts, ServerFacts, TableFacts } from './facts.ts';
 import { LIMITS } from './limits.ts';
 
@@ -56,6 +57,10 @@ export function serverFacts(status: ServerStatus, metric = metricsOf(status)): S
     isDiskReadOnly: metric('disk_read_only') === 1 || undefined,
     space: SPACES[metric('disk_space_state') ?? 0],
     diskStalledMs: Math.round(metric('disk_stalled_ms') ?? 0) || undefined,
+    disk:
+      metric('damaged_records') || metric('damaged_files') || metric('disk_repairs')
+        ? diskFacts(status)
+        : undefined,
     tables: tablesOf(status),
     otherCallers: otherCallersOf(status),
   };

@@ -163,6 +163,14 @@ const OF_CLUSTER = {
     alert: null,
     ...EVERYWHERE,
   },
+  'records-lost': {
+    ...failure('service failure', 'Records are lost', '{name}'),
+    threshold: 'Every member has answered that it has no intact copy of a damaged record.',
+    sentence: 'the log {name} has records that are damaged on every server',
+    remedy: 'bramble status gives the commands that save the other records and trim the log',
+    alert: pages('BrambleRecordsLost', 0, 'name'),
+    ...EVERYWHERE,
+  },
   'table-full': {
     ...failure('full table', 'Table is full', '{table}'),
     threshold: 'A bounded table has no room for another entry.',
@@ -264,6 +272,23 @@ const OF_NODES = {
     sentence: 'the disk of {node} is full',
     remedy: MAKE_ROOM,
     alert: STORAGE_NEARLY_FULL,
+    ...EVERYWHERE,
+  },
+  'disk-damaged': {
+    ...warning('alert', 'Disk has damage', '{node}'),
+    threshold: 'The server knows of a damaged record or file that it has not repaired yet.',
+    sentence: 'the disk of {node} has unrepaired damage',
+    remedy:
+      'start every member that is down, and make room on {node} if its disk is full. Remove or erase no other member meanwhile, since it may have the only intact copy',
+    alert: warns('BrambleDiskDamaged', 60, 'node'),
+    ...EVERYWHERE,
+  },
+  'disk-repaired': {
+    ...warning('alert', 'Disk needed a repair', '{node}'),
+    threshold: `The server has repaired a record or a file within ${LIMITS.repairedWithinMs / 86_400_000} days.`,
+    sentence: 'the disk of {node} has lost data, which the server has repaired',
+    remedy: 'replace the SD card or disk of {node}, because one that has lost data usually loses more',
+    alert: warns('BrambleDiskRepaired', 0, 'node'),
     ...EVERYWHERE,
   },
   'server-crashing': {

@@ -1,6 +1,7 @@
 /** Derives timeline events from the changes between two observations of the cluster. No IO. */
 
 import { kindsWhere } from '../../core/base/fault-kinds.ts';
+import { countOf } from '../../problems/rules/damage.ts';
 import type {
   ClusterView,
   FaultView,
@@ -36,6 +37,7 @@ export function eventsBetween(before: Observation, after: Observation): EventDet
     ...leaderEvents(before.view, after.view),
     ...nodeEvents(before.view, after.view),
     ...memberEvents(before.view, after.view),
+    ...repairEvents(before.view, after.view),
     ...after.reports.flatMap((report) => {
       const previous = before.reports.find(({ node }) => node.id === report.node.id);
       return previous === undefined ? [] : staleHolderEvents(previous, report);
@@ -101,6 +103,15 @@ function nodeEvents(before: ClusterView, after: ClusterView): EventDetails[] {
     const previous = lostBefore.get(id) ?? null;
     if (previous === null || lost === null || previous === lost) return [];
     return lost ? [event('node-lost', id, `${id} is down`)] : [event('node-back', id, `${id} is up`)];
+  });
+}
+
+function repairEvents(before: ClusterView, after: ClusterView): EventDetails[] {
+  return after.nodes.flatMap(({ id, diskRepairs = 0 }) => {
+    const previous = before.nodes.find((node) => node.id === id && node.heardMsAgo !== null);
+    const count = diskRepairs - (previous?.diskRepairs ?? 0);
+    if (previous === undefined || count <= 0) return [];
+    return event('repair', id, `${id} repaired ${countOf(count)} on its disk`);
   });
 }
 

@@ -96,6 +96,7 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     ...(isResponsive && hasDiskStalled({ diskStalledMs: metrics.get('disk_stalled_ms') ?? 0 })
       ? { isDiskStalled: true }
       : {}),
+    ...(metrics.get('disk_repairs') ? { diskRepairs: metrics.get('disk_repairs') as number } : {}),
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
   };
 }

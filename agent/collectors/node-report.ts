@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod/mini';
-import type { AgentFacts, LinkFacts, ServerFacts } from '../../problems/facts.ts';
+import type { AgentFacts, DiskFacts, LinkFacts, ServerFacts } from '../../problems/facts.ts';
 import type { NodeReport } from '../api.ts';
 import type { GetResponse } from '../http/get.ts';
 import { fault, list, number, readJson, text } from './read-json.ts';
@@ -56,6 +56,16 @@ const facts = z.object({
       isDiskReadOnly: flag,
       space: z.optional(text),
       diskStalledMs: amount,
+      disk: z.optional(
+        z.object({
+          damaged: number,
+          lostRecords: number,
+          lost: list(z.object({ log: text, start: number, from: number, to: number })),
+          repairs: number,
+          repairedMsAgo: amount,
+          checkedMsAgo: amount,
+        } satisfies Record<keyof DiskFacts, unknown>),
+      ),
       tables: z.optional(list(z.object({ table: text, used: number, limit: number, unit: text }))),
       otherCallers: otherServers,
     } satisfies Record<keyof ServerFacts, unknown>),
@@ -73,6 +83,7 @@ const report = z.object({
     heardMsAgo: z.nullable(number),
     isDiskReadOnly: z.optional(z.boolean()),
     isDiskStalled: z.optional(z.boolean()),
+    diskRepairs: amount,
   }),
   cluster: text,
   leader: z.nullable(text),

@@ -101,6 +101,9 @@ export const METRICS = {
   bramble_disk_free_bytes: gauge('Free space on the file system of the data directory.'),
   bramble_disk_space_state: gauge('0: enough space; 1: appends are refused; 2: all writes are refused.'),
   bramble_disk_read_only: gauge('1 if the file system of the data directory has turned read-only.'),
+  bramble_disk_check_age_seconds: gauge('Time since the server last finished a check of all its files.'),
+  bramble_disk_damaged_records: gauge('Records that are damaged on this disk, and not yet repaired.'),
+  bramble_disk_repairs_total: counter('Records and files that the server has ever repaired on this disk.'),
   bramble_sessions: gauge('Open client sessions.'),
   bramble_locks_held: gauge('Lock grants that are currently held.'),
   bramble_service_level: gauge(

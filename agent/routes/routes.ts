@@ -3,6 +3,7 @@
 import { mayBeCondition } from '../../http/condition-headers.ts';
 import type { TimedView } from '../api.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
+import type { LabBitFlip } from '../cluster/lab-bit-flip.ts';
 import { whyNotReady } from '../cluster/readiness.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
@@ -23,6 +24,7 @@ export interface RoutesOptions {
   readonly watch: Watch;
   readonly nodeFaults: NodeFaults;
   readonly holderPauses: HolderPauses;
+  readonly bitFlip: LabBitFlip;
   readonly recordings: Recordings;
   readonly events: Events;
   readonly inventory: Inventory;
@@ -78,6 +80,9 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/faults/{id}': { DELETE: 'Clears one fault.' },
   '/api/scenario': { PUT: 'Reports the progress of `bramble lab` or `bramble chaos`.' },
   '/api/paused-holder': { POST: 'Has the lab pause the holder of a lock, and responds once it is paused.' },
+  '/api/flipped-bit': {
+    POST: 'In a lab only: flips a bit in a record of the server `node`, and responds once the disks are checked.',
+  },
 };
 /** These paths reveal no client names or data, so monitoring tools may use any host name. */
 const ANY_HOST_PATHS = ['/metrics', '/healthz', '/readyz'];
@@ -202,7 +207,7 @@ async function refuseIgnoredParts({ method, path, query, headers, bytes }: Reque
 }
 
 async function handleMutation(
-  { watch, nodeFaults, holderPauses, authenticator }: RoutesOptions,
+  { watch, nodeFaults, holderPauses, bitFlip, authenticator }: RoutesOptions,
   request: Request,
 ): Promise<HttpResponse> {
   const { method, path, query } = request;
@@ -214,6 +219,7 @@ async function handleMutation(
     return json(200, { ...watch.scenario, ...(pause === null ? {} : { pause }) });
   }
   if (path === '/api/paused-holder') return json(202, await holderPauses.request(await request.json()));
+  if (path === '/api/flipped-bit') return json(200, await bitFlip.request(await request.json()));
   if (method === 'POST') {
     const fault = await nodeFaults.add(await request.json(), readPartsQuery(query));
     await watch.faultsChanged();

@@ -7,6 +7,7 @@ import { confirm, printList } from '../../host/io/report.ts';
 import { parseServerAddress } from '../../host/parsing/addresses.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
+import { damagedServers } from '../../problems/disk-facts.ts';
 
 export const MEMBERS_LIST: Command = {
   ...CLIENT_COMMAND,
@@ -65,13 +66,22 @@ export const MEMBERS_REMOVE: Command = {
   ...CLIENT_COMMAND,
   words: ['members', 'remove'],
   summary: 'Remove a server from the cluster',
-  details: ['The server’s data directory is left in place, but the cluster no longer uses it.'],
+  details: [
+    'The server’s data directory is left in place, but the cluster no longer uses it. The command warns if another member has unrepaired damage, since this server may have the only intact copy.',
+  ],
   positionals: [{ name: 'ID' }],
   examples: ['bramble members remove n4'],
   async run(context) {
     const node = readNode(context.positionals[0] as string);
     return withClient(context, async (client) => {
-      const existingMember = await findMember(client, node);
+      const status = await client.status({ everyMember: true });
+      const existingMember = status.members.find(({ id }) => id === node);
+      const damaged = damagedServers(status).filter((id) => id !== node);
+      if (existingMember !== undefined && damaged.length > 0) {
+        context.output.message(
+          `Warning: there is unrepaired damage on ${damaged.join(' and ')}, and ${node} may have the only intact copy. Keep its data directory until \`bramble status\` shows none; adding ${node} again makes its copies available.`,
+        );
+      }
       await client.members.remove(node);
       const notice = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
       await confirm(context, { member: node, removed: existingMember !== undefined }, notice);

@@ -15,6 +15,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'doctor',
     'members',
     'transfer-leader',
+    'check-disks',
     'cluster-version',
     'backup',
     'auto-backup',

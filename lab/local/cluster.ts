@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import { heldForMs } from '../../agent/faults/process.ts';
+import { LAB_FOLDER_VARIABLE } from '../../agent/lab-variable.ts';
 import { hmac } from '../../agent/token.ts';
 import { main } from '../../cli/main.ts';
 import { withJsonField } from '../../core/node/user-file.ts';
@@ -232,7 +233,7 @@ export class LabCluster {
         ...gateway,
         ...(this.#options.agentFlags ?? []),
       ],
-      env: labVariable(),
+      env: { ...labVariable(), [LAB_FOLDER_VARIABLE]: this.#options.directory },
       logName: `${id}-agent`,
     });
     return { ...local, agentDir, server, agent };

@@ -81,6 +81,7 @@ const FINITE: readonly Step[] = [
   ['backup "Z:\\mnt\\my backup"', /my backup/],
   ['cluster-version', /\d/],
   ['cluster-version raise', /\d/],
+  ['check-disks', /^n1 +0 +0 +0/m],
   ['members list', /n1/],
   ['members add n1=127.0.0.1:7700', /already a member/],
   ['members remove n2', /not a member/],

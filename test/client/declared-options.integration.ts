@@ -233,6 +233,7 @@ const WITHOUT_OPTIONS: Readonly<Record<string, (stage: Stage) => Promise<unknown
   'Client.faults.clear': ({ client }) => invoke(client.faults, 'clear', '', NX),
   'Client.faults.list': ({ client }) => invoke(client.faults, 'list', NX),
   'Client.ping': ({ client }) => invoke(client, 'ping', NX),
+  'Client.checkDisks': ({ client }) => invoke(client, 'checkDisks', NX),
   'Client.raftNotes': ({ client }) => invoke(client, 'raftNotes', 0, NX),
   'Client.state': ({ client }) => invoke(client, 'state', NX),
   'Client.recordsOf': ({ client }) => invoke(client, 'recordsOf', 1, { id: 1, from: 0 }, NX),

@@ -73,6 +73,7 @@ const n2ToN3 = (facts: Partial<LinkFacts>) => (node: string, peer: string) =>
   node === 'n3' && peer === 'n2' && facts;
 const SLOW = { roundTripMs: 2_000, peakRoundTripMs: 2_000 };
 const LOSSY = { loss: 0.3, recentLoss: 0.3, minuteLoss: 0.3, hasLossLasted: true };
+const NO_DAMAGE = { damaged: 0, lostRecords: 0, lost: [], repairs: 0 };
 const STOPPED: Change = { node: { server: 'silent' }, link: fromN3(SILENT) };
 
 const table = (used: number): Change => ({
@@ -134,6 +135,17 @@ export const INCIDENTS: Readonly<Record<Code, Incident>> = {
     facts: { otherServers: [{ node: 'n4', address: 'n4:1', relation: 'outdated' }] },
   }),
   'not-serving': at('n1', { on: ['n1'], server: { isNotServing: true } }),
+  'records-lost': at('readings', {
+    on: ['n1'],
+    server: {
+      disk: {
+        ...NO_DAMAGE,
+        damaged: 1,
+        lostRecords: 1,
+        lost: [{ log: 'readings', start: 0, from: 7, to: 8 }],
+      },
+    },
+  }),
   'table-full': at('keys', table(100)),
   'table-nearly-full': at('keys', table(90)),
   'no-tolerance': at(CLUSTER, STOPPED),
@@ -150,6 +162,8 @@ export const INCIDENTS: Readonly<Record<Code, Incident>> = {
   'server-starved': onN3({ ...STOPPED, node: { server: 'silent', agent: { isStarved: true } } }),
   'disk-stalled': onN3({ server: { diskStalledMs: 20_000 } }),
   'disk-full': onN3({ server: { space: 'low' } }),
+  'disk-damaged': onN3({ server: { disk: { ...NO_DAMAGE, damaged: 2 } } }),
+  'disk-repaired': onN3({ server: { disk: { ...NO_DAMAGE, repairs: 2, repairedMsAgo: 60_000 } } }),
   'server-crashing': onN3({ agent: { crashes: 5 } }),
   'node-rebooting': onN3({ agent: { reboots: 5 } }),
   'cpu-starved': onN3({ agent: { loopLagMs: 2_000 } }),

@@ -119,6 +119,27 @@ test('a record that no member has is lost: reads and backups name it, and a new 
     t.is(metric(cluster.leader!, 'lost_records'), 0);
   }, SETTINGS));
 
+test('a check on command finds the damage that no read has met, and waits for its repair', (t) =>
+  inCluster(async ({ cluster, a }) => {
+    await fill(cluster, a);
+    damage(cluster.followers[0]!, 20);
+    const problems = (await a.checkDisks()).map(({ problem }) => problem);
+    t.deepEqual(problems, [null, null, null]);
+    t.true(cluster.servers.every(isWhole));
+  }, SETTINGS));
+
+test('a server that has missed the deletion of a log does not take its damaged records for lost', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await fill(cluster, a);
+    const [removed] = cluster.followers as [ServerProcess];
+    await a.members.remove(removed.node);
+    await a.logs.delete('old');
+    damage(removed, 7);
+    removed.storage!.integrity.check();
+    await pause(3_000);
+    t.deepEqual([metric(removed, 'damaged_records'), metric(removed, 'lost_records')], [1, 0]);
+  }, SETTINGS));
+
 test('a lone server starts with a damaged record, and serves the others', (t) =>
   inCluster(
     async ({ cluster, a }) => {

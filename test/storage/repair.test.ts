@@ -11,7 +11,7 @@ import { assertRecords, DIRECTORY, save } from './record-kit.ts';
 
 const DATA = `${DIRECTORY}/store/1-1.data`;
 const INDEX = `${DIRECTORY}/store/1-1.index`;
-const nextTurn = (): Promise<void> => new Promise(setImmediate);
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A disk with one log, whose records have a time from the third on, and a storage with an intact copy. */
 async function twoCopies(count: number, trim = 0, padding = '') {

@@ -290,6 +290,7 @@ export const REQUEST_TYPES: readonly RequestBody['type'][] = [
   'ping',
   'status',
   'raft-notes',
+  'check-disk',
   'open-session',
   'keep-alive',
   'operation',
@@ -336,6 +337,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
     case 'status':
     case 'keep-alive':
     case 'fault-list':
+    case 'check-disk':
       return { type };
     case 'backup':
       return { type, index: counter(prng), offset: counter(prng) };

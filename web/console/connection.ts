@@ -150,6 +150,11 @@ export function injectFault(request: FaultRequest, token: string): Promise<ApiRe
   return sendRequest('POST', '/api/faults', token, request);
 }
 
+/** Damages a record of one of a lab's servers. The agent responds once the servers have checked their disks. */
+export function flipBit(node: string, token: string): Promise<ApiResult> {
+  return sendRequest('POST', '/api/flipped-bit', token, { node });
+}
+
 /** Pauses the holder of a lock, if it is one of the lab's own clients. The agent responds once it is paused. */
 export function pauseHolder(lock: string, token: string): Promise<ApiResult> {
   return sendRequest('POST', '/api/paused-holder', token, { lock });

@@ -5,7 +5,7 @@ import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import type { TrendSample } from '../../agent/console-api.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { byId, setText } from '../shared/dom.ts';
-import { healAll, healFault, listen, pauseHolder, takeTokenFromUrl } from './connection.ts';
+import { flipBit, healAll, healFault, listen, pauseHolder, takeTokenFromUrl } from './connection.ts';
 import { createClusterDiagram } from './diagram/cluster-diagram.ts';
 import { describeTarget } from './diagram/details.ts';
 import { createEventList } from './events/event-list.tsx';
@@ -93,6 +93,16 @@ byId('split').addEventListener('click', () => {
   sheet.open(byId('split'));
 });
 
+byId('flip').addEventListener('click', async () => {
+  const target = faultForm.selection();
+  const node = target?.type === 'server' ? target.node : (view?.leader ?? view?.node ?? '');
+  const isDone = await faultForm.attempt({
+    act: (agentToken) => flipBit(node, agentToken),
+    successMessage: `Flipped a bit in a record on ${node}’s disk. The events show its repair.`,
+  });
+  if (!isDone) sheet.open(byId('flip'));
+});
+
 function draw(): void {
   if (view === null || isSuspended) return;
   const nowMs = clock.now();
@@ -103,6 +113,7 @@ function draw(): void {
   const frame: Frame = { view, elapsedMs, nowMs: viewAtMs + elapsedMs, history };
   const target = faultForm.selection();
   byId('split').hidden = view.nodes.length < 2;
+  byId('flip').hidden = view.nodes.length < 2 || restartCommand === null;
   drawScenario(frame);
   diagram.render(frame, target);
   setText(byId('details'), target === null ? '' : describeTarget(view, target));

@@ -8,6 +8,7 @@ export const RESPONSE_TYPES = {
   ping: 'pong',
   status: 'status',
   'raft-notes': 'raft-notes',
+  'check-disk': 'status',
   'open-session': 'opened',
   'keep-alive': 'kept-alive',
   introduce: 'kept-alive',
@@ -41,7 +42,7 @@ export type ResponseTo<Body extends RequestBody> = Extract<
 /** True if only the leader can serve the request. */
 export function needsLeader(body: RequestBody): boolean {
   if (body.type === 'ping' || body.type === 'status' || body.type === 'lock-incidents') return false;
-  if (body.type === 'raft-notes') return false;
+  if (body.type === 'raft-notes' || body.type === 'check-disk') return false;
   return !body.type.startsWith('fault-') && !('stale' in body && body.stale === true);
 }
 

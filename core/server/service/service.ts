@@ -161,6 +161,7 @@ export class Service implements ReplicaListener {
     const administration = new Administration({ membership, deferredReleases, responder, audit });
     const handlers: RequestHandlers = {
       diagnostics: new Diagnostics({
+        repair: replica.repair,
         node,
         statusSource,
         memberNotices: this.#memberNotices,

@@ -112,6 +112,21 @@ BrambleDiskReadOnly: |-
   - **Look at**: `sudo dmesg` on that node shows the errors. `mount` may still say `rw`.
   - **Do**: Run `sudo reboot` there, which repairs the file system. If the node does not return, or the error does, [replace its SD card](replace-node.md).
 
+BrambleDiskDamaged: |-
+  - **Means**: A server has found a damaged record or file on its disk, and has not been able to [repair it](../concepts/guarantees.md#damaged-disks) for a minute. It keeps serving locks, keys and all other records. A read of a damaged record waits, and fails at its timeout.
+  - **Look at**: `bramble status` shows which members are down or run an older release, since those cannot give a copy. `journalctl -u bramble` on the node names the file.
+  - **Do**: Start the members that are down, finish an upgrade, and make room if the disk is full. Then `bramble check-disks` confirms the repair. Until then, do not remove, erase or reflash another member, since it may have the only intact copy. Do not roll back either: the previous release would move all data of this server aside.
+
+BrambleDiskRepaired: |-
+  - **Means**: A disk has lost data, and its server has repaired it. Nothing is missing, but an SD card that has lost data usually loses more. A program that writes into a log's file in `files/` has the same effect.
+  - **Look at**: `journalctl -u bramble` on the node names the files, and `sudo dmesg` shows read errors.
+  - **Do**: Run `bramble check-disks`, so that the other members' copies are known to be intact. Then [replace the SD card](replace-node.md). The alert ends with the new card, or 15 days after the last repair.
+
+BrambleRecordsLost: |-
+  - **Means**: Records of a log are damaged on every server. A read of them fails with the reason `records-lost`, and all other records can be read. Every backup fails, so no old one expires, and a new member cannot catch up.
+  - **Look at**: `bramble status` names the log and the offsets. A backup from before the damage has the records, and so may the disk of a former member, which the servers use if you add it again.
+  - **Do**: Run the commands that `bramble status` prints. The first saves the intact records before the lost ones, and the second trims the log up to the next intact record, which deletes those earlier records too. Let consumers and workers pass them first; with `--skip-gaps` they continue after the lost ones. If the log has further lost records, `status` then shows the next ones. If the log holds the saved folder of a service, trimming it invalidates that save, so keep the service's node running, and restore the folder from there or from a backup.
+
 BrambleTableNearlyFull: |-
   - **Means**: A full table, such as that of keys or sessions, refuses new entries.
   - **Look at**: `bramble doctor` names the table and the prefix that fills it, and `bramble gateway token list --tokens /etc/bramble/tokens.json` shows whose prefix that is. If the Table usage panel of *Cluster* climbs steadily, a program creates entries and never removes them.

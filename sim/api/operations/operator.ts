@@ -16,7 +16,7 @@ export async function monitor(user: User): Promise<void> {
     nodes.includes(node as string) || (node === null && !workload.isFaultFree)
       ? null
       : `the response names the unknown node ${node}`;
-  switch (prng.pick(['ping', 'status', 'raftNotes', 'incidents'] as const)) {
+  switch (prng.pick(['ping', 'status', 'raftNotes', 'incidents', 'checkDisks'] as const)) {
     case 'ping': {
       const call = await user.call(['ping'], () => client.ping());
       if (call.type === 'ok') for (const { node } of call.value) user.check(call, checkKnownNode(node));
@@ -37,6 +37,8 @@ export async function monitor(user: User): Promise<void> {
         );
       return;
     }
+    case 'checkDisks':
+      return void (await user.call(['checkDisks'], () => client.checkDisks()));
     case 'raftNotes':
       return void (await user.call(['raftNotes'], () => client.raftNotes(prng.pick([0, 5]))));
     case 'incidents': {

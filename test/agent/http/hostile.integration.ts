@@ -136,6 +136,7 @@ test('agent: refuses a change with a parameter, a condition or a body that it wo
   t.is(await statusOf('DELETE', 'faults', { 'if-match': '"1"' }), 400);
   t.is(await statusOf('POST', 'faults?ttlSeconds=5', {}, '{"kind":"pause"}'), 400);
   t.is(await statusOf('POST', 'paused-holder', {}, '{"lock":"a","token":7}'), 400);
+  t.is(await statusOf('POST', 'flipped-bit', {}, '{"node":"n1"}'), 404);
   for (const body of [null, '{}', 'null']) t.is(await statusOf('DELETE', 'faults?here=1', {}, body), 200);
 });
 

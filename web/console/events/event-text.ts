@@ -58,6 +58,7 @@ function sentence({ kind, node, text, fault, late: staleHolder }: TimelineEvent)
     case 'verdict':
       return describeVerdict(text);
     case 'leader':
+    case 'repair':
       return text;
     case 'fault':
       // Not capitalised: the text starts with a server name.

@@ -60,6 +60,8 @@
 - name: Report the removed members
   ansible.builtin.debug:
     msg: >-
-      {{ item }} is no longer a member. Its server still runs, but no client uses it. Power the node off. The members have all the
-      data, but reflashing it would erase its backups and your own files, so copy those first.
+      {{ item }} is no longer a member. Its server still runs, but no client uses it. Power the node off.
+      {{ bramble_removed.results | selectattr('item', 'eq', item) | map(attribute='stderr_lines', default=[]) | flatten
+         | reject('eq', 'Removed ' ~ item ~ '.') | join(' ') | default('The members have all the data.', true) }}
+      Reflashing it would erase its backups and your own files, so copy those first.
   loop: "{{ bramble_gone }}"

@@ -21,6 +21,16 @@
           The cluster version was raised to {{ bramble_versions.version }}, and the previous package of {{ inventory_hostname }}
           supports only {{ bramble_found.previous_supports }}, so its server would refuse to start. Nothing was changed.
 
+- name: Look for unrepaired damage
+  ansible.builtin.include_tasks: damage.yml
+
+- name: Check that no node has unrepaired damage
+  ansible.builtin.fail:
+    msg: >-
+      There is unrepaired damage on {{ bramble_damaged | join(' and ') }}. The previous release would move all data of such a server
+      aside, which can cost the cluster its majority. Nothing was changed. sudo bramble status names the remedy.
+  when: bramble_damaged | length > 0
+
 - name: Guard the services
   ansible.builtin.include_tasks: guard.yml
   when: bramble_found.build == bramble_from or bramble_found.next != ''

@@ -1,8 +1,9 @@
-/** Serves the requests that any server handles, leader or not: ping, status, the Raft trace, incidents and faults. */
+/** Serves the requests that any server handles, leader or not: ping, status, traces, disk checks and faults. */
 
 import { CODES } from '../../../base/codes.ts';
 import type { RequestBody, ServerStatus } from '../../../wire/client-messages.ts';
 import type { RealTime } from '../../pause-aware-clock.ts';
+import type { Repair } from '../../replica/repair.ts';
 import type { TraceBuffer } from '../../replica/trace-buffer.ts';
 import type { Incidents } from '../leases/incidents.ts';
 import type { Responder } from '../responses/responder.ts';
@@ -18,7 +19,7 @@ export interface StatusSource {
 
 export type DiagnosticRequest = Extract<
   RequestBody,
-  { type: 'ping' | 'status' | 'raft-notes' | 'lock-incidents' | FaultRequest['type'] }
+  { type: 'ping' | 'status' | 'raft-notes' | 'check-disk' | 'lock-incidents' | FaultRequest['type'] }
 >;
 
 export interface DiagnosticsOptions {
@@ -26,6 +27,7 @@ export interface DiagnosticsOptions {
   readonly statusSource: StatusSource;
   readonly memberNotices: MemberNotices;
   readonly trace: TraceBuffer;
+  readonly repair: Pick<Repair, 'check'>;
   readonly incidents: Incidents;
   readonly faults: Faults;
   readonly responder: Responder;
@@ -50,6 +52,9 @@ export class Diagnostics {
         const status = body.followsMembers === 'brief' ? statusSource.briefStatus() : statusSource.status();
         return responder.respond(caller, { type: 'status', status });
       }
+      case 'check-disk':
+        this.#options.repair.check();
+        return responder.respond(caller, { type: 'status', status: statusSource.status() });
       case 'raft-notes':
         return responder.respond(caller, { type: body.type, page: trace.page(body.since, clock.now()) });
       case 'lock-incidents':

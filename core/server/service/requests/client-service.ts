@@ -79,6 +79,7 @@ export class ClientService {
       case 'ping':
       case 'status':
       case 'raft-notes':
+      case 'check-disk':
       case 'lock-incidents':
       case 'fault-add':
       case 'fault-clear':

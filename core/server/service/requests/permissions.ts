@@ -34,6 +34,7 @@ const MAY_SEND: Readonly<Record<RequestBody['type'], Readonly<Record<'observer' 
   'member-remove': { observer: false, gateway: false },
   'transfer-leader': { observer: false, gateway: false },
   'raise-version': { observer: false, gateway: false },
+  'check-disk': { observer: false, gateway: false },
   backup: { observer: false, gateway: false },
   'backup-records': { observer: false, gateway: false },
 

@@ -26,6 +26,7 @@ export function validateRequest(body: RequestBody): Reason | null {
     case 'ping':
     case 'status':
     case 'raft-notes':
+    case 'check-disk':
     case 'keep-alive':
     case 'renew-group':
     case 'fault-list':

@@ -1,0 +1,52 @@
+/** `bramble check-disks`: has every server read all its files now. */
+
+import type { ClusterStatus } from '../../core/index.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { notice, printList } from '../../host/io/report.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { diskFacts } from '../../problems/disk-facts.ts';
+
+type Servers = ClusterStatus['servers'];
+
+function resultOf({ address, status, problem }: Servers[number], before: ClusterStatus) {
+  const earlier = before.servers.find((server) => server.address === address)?.status;
+  const node =
+    status?.node ?? earlier?.node ?? before.members.find((it) => it.address === address)?.id ?? address;
+  const disk = status && diskFacts(status);
+  if (!disk) return { node, repaired: null, damaged: null, lost: null, problem };
+  const repaired = disk.repairs - ((earlier && diskFacts(earlier)?.repairs) ?? disk.repairs);
+  return { node, repaired, damaged: disk.damaged, lost: disk.lostRecords, problem };
+}
+
+export const CHECK_DISKS: Command = {
+  ...CLIENT_COMMAND,
+  words: ['check-disks'],
+  summary: 'Check every server’s files now, and wait for the repairs',
+  details: [
+    'Each server checks its files after a start and once a week, and repairs damage from the other servers. This command starts such a check on all members. They read slowly, so that clients do not notice: a gigabyte takes about two minutes on a fast disk, and longer on an SD card. Ctrl-C ends only the wait.',
+    'The result counts records and files: those repaired during the check, those still damaged, and among these the lost ones, which no member has intact. With --json, each line is {"node","repaired","damaged","lost","problem"}; the counts are null if the server could not be checked, and problem then says why.',
+  ],
+  exits: [EXIT.no, ...CONNECTION_EXITS],
+  exitNotes: ['1 damage remains, or a member could not be checked.'],
+  examples: ['bramble check-disks'],
+  async run(context) {
+    return withClient(context, async (client) => {
+      const before = await client.status({ everyMember: true });
+      const results = (await client.checkDisks()).map((server) => resultOf(server, before));
+      await printList(context, results, {
+        header: ['MEMBER', 'REPAIRED', 'DAMAGED', 'LOST'],
+        row: ({ node, repaired, damaged, lost }) => [
+          node,
+          ...[repaired, damaged, lost].map((it) => String(it ?? '?')),
+        ],
+        json: (result) => result,
+      });
+      for (const { node, problem } of results)
+        if (problem !== null) context.output.message(`${node}: ${problem}`);
+      if (results.some(({ damaged }) => (damaged ?? 0) > 0))
+        notice(context, 'Damage remains; `bramble status` gives the remedy.');
+      return results.every(({ damaged }) => damaged === 0) ? EXIT.fine : EXIT.no;
+    });
+  },
+};

@@ -1,0 +1,58 @@
+/** The rules for damaged and lost records, and for the disks that have needed repairs. */
+
+import { NAME_PATTERN } from '../../core/base/limits.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
+import type { LostFacts } from '../facts.ts';
+import { LIMITS } from '../limits.ts';
+import { type Finding, type Rule, serverOf, when } from './finding.ts';
+
+export const countOf = (count: number): string =>
+  `${count} ${count === 1 ? 'record or file' : 'records or files'}`;
+
+function lostFinding({ log, start, from, to }: LostFacts): Finding {
+  // An owner pastes the remedy into a shell, and the facts may come from an agent that is not authenticated.
+  const [name, [first, end, intactCount]] = [
+    NAME_PATTERN.test(log) ? log : 'LOG',
+    [from, to, from - start].map(Number),
+  ];
+  const last = name.startsWith('-') ? `-- ${name}` : name;
+  const save = `bramble read --json --from ${Number(start)} --limit ${intactCount} ${last} > ./${name}-before-${first}.jsonl`;
+  const trim = `bramble log trim --before ${end} ${last}`;
+  return {
+    code: 'records-lost',
+    name: log,
+    detail: to - from === 1 ? `record ${from}` : `records ${from} to ${to - 1}`,
+    remedy:
+      from > start
+        ? `save the intact records before them, and then trim the log, which deletes those too. An earlier backup may have the lost ones:\n  ${save}\n  ${trim}`
+        : `trim the log, which deletes only the lost records. An earlier backup may have them:\n  ${trim}`,
+  };
+}
+
+export const damage: Rule = ({ nodes }) => {
+  const disks = nodes.flatMap((node) => {
+    const disk = serverOf(node)?.disk;
+    return disk === undefined ? [] : { node: node.id, ...disk };
+  });
+  const lost = disks.flatMap((disk) => disk.lost).sort((a, b) => a.from - b.from);
+  return [
+    ...[...Map.groupBy(lost, ({ log }) => log).values()].map(([first]) => lostFinding(first as LostFacts)),
+    ...disks.flatMap(({ node, damaged, lostRecords, repairs, repairedMsAgo = Infinity }) => [
+      ...when(damaged > 0, {
+        code: 'disk-damaged',
+        node,
+        detail: countOf(damaged),
+        cause: damaged === lostRecords ? 'records-lost' : undefined,
+      }),
+      ...(repairedMsAgo < LIMITS.repairedWithinMs
+        ? [
+            {
+              code: 'disk-repaired',
+              node,
+              detail: `${countOf(repairs)}, the last ${compactDuration(repairedMsAgo)} ago`,
+            } as const,
+          ]
+        : []),
+    ]),
+  ];
+};
