@@ -36,7 +36,7 @@ const LIMIT_FLAG: Flag = {
 const SKIP_GAPS_FLAG: Flag = {
   name: 'skip-gaps',
   type: 'switch',
-  help: 'continue with a warning if requested records were trimmed, or have no time',
+  help: 'continue with a warning if requested records were trimmed, are lost, or have no time',
   isFlagOnly: true,
 };
 

@@ -150,6 +150,7 @@ export function problemOf(error: unknown): Problem {
     code,
     reason,
     mayHaveHappened: !error.definite,
+    ...(error instanceof RefusedError && error.lost !== undefined && { lost: error.lost }),
   });
 }
 

@@ -168,6 +168,12 @@ export const ProblemDetails = namedObject('Problem', {
   code: z.int().min(0).max(255).nullable().describe('The code of the servers; null: the gateway’s own.'),
   reason: text.describe('One word for programs. `GET /v1/problems` lists them.'),
   mayHaveHappened: z.boolean().describe('False: the request certainly had no effect.'),
+  lost: z
+    .object({ from: int64, to: int64 })
+    .optional()
+    .describe(
+      'With the reason `records-lost`: the first lost offset, and the one at which the log continues.',
+    ),
 });
 
 export const Entry = namedObject('Entry', { key: text, value: text, revision: int64 });

@@ -7,19 +7,25 @@ import { LIMITS } from '../../problems/limits.ts';
 import { cluster, server } from './changes.ts';
 
 const problemsOf = (disk: Partial<DiskFacts>) =>
-  findProblems(cluster(server('n1', { disk: { damaged: 0, lostRecords: 0, lost: [], repairs: 0, ...disk } })));
+  findProblems(
+    cluster(server('n1', { disk: { damaged: 0, lostRecords: 0, lost: [], repairs: 0, ...disk } })),
+  );
 
 test('the remedy for lost records saves the intact ones before them, and trims no further than necessary', (t) => {
   const remedyOf = (start: number) =>
     problemsOf({ damaged: 2, lostRecords: 2, lost: [{ log: 'readings', start, from: 7, to: 9 }] }).find(
       ({ code }) => code === 'records-lost',
     )?.remedy ?? '';
-  t.regex(remedyOf(3), /bramble read --json --from 3 --limit 4 readings > .*\n +bramble log trim --before 9 readings$/);
+  t.regex(
+    remedyOf(3),
+    /bramble read --json --from 3 --limit 4 readings > .*\n +bramble log trim --before 9 readings$/,
+  );
   t.notRegex(remedyOf(7), /bramble read/);
 });
 
 test('a repair is a problem only while it is recent', (t) => {
-  const codesAfter = (repairedMsAgo: number) => problemsOf({ repairs: 1, repairedMsAgo }).map(({ code }) => code);
+  const codesAfter = (repairedMsAgo: number) =>
+    problemsOf({ repairs: 1, repairedMsAgo }).map(({ code }) => code);
   t.deepEqual(codesAfter(0), ['disk-repaired']);
   t.deepEqual(codesAfter(LIMITS.repairedWithinMs), []);
 });

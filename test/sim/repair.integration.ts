@@ -97,6 +97,42 @@ test('the last intact copy of a record is taken from quarantined data', (t) =>
     t.deepEqual(await textsOf(a), TEXTS);
   }, SETTINGS));
 
+test('a reader, a consumer and a queue stop at lost records, or skip exactly those', (t) =>
+  inCluster(async ({ cluster, a }) => {
+    await fill(cluster, a);
+    for (const server of cluster.servers) damage(server, 0, 10, 11);
+    const intact = TEXTS.filter((_, at) => ![0, 10, 11].includes(at));
+    const readers: Record<
+      string,
+      (seen: unknown[], onGap?: (error: RefusedError) => void) => Promise<unknown>
+    > = {
+      read: async (seen, onGap) =>
+        seen.push(...(await a.read('old', { onGap })).records.map(({ text }) => text)),
+      consumer: (seen, onGap) =>
+        a.consumers.consume('old', 'c', (records) => seen.push(...records.map(({ text }) => text)), {
+          batch: 25,
+          follow: false,
+          onGap,
+        }),
+      queue: (seen, onGap) =>
+        a.queues.work('old', 'q', ({ text }) => void seen.push(text), { follow: false, onGap }),
+    };
+    for (const [name, read] of Object.entries(readers)) {
+      const [seen, gaps]: [unknown[], unknown[]] = [[], []];
+      t.like(await t.throwsAsync(read(seen)), { reason: 'records-lost', lost: { from: 0, to: 1 } }, name);
+      await read(seen, ({ lost }) => gaps.push(lost));
+      t.deepEqual(seen.sort(), intact, name);
+      t.deepEqual(
+        gaps,
+        [
+          { from: 0, to: 1 },
+          { from: 10, to: 12 },
+        ],
+        name,
+      );
+    }
+  }, SETTINGS));
+
 test('a record that no member has is lost: reads and backups name it, and a new follower waits for a trim', (t) =>
   inCluster(async ({ cluster, a, pause, until }) => {
     await fill(cluster, a);

@@ -26,7 +26,7 @@ import type {
   TailOptions,
   WriteOptions,
 } from '../options/types.ts';
-import { isRefusal, refusal } from '../request/outcome.ts';
+import { isRefusal, lostOf, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
@@ -171,8 +171,8 @@ export class AppendLogs {
   }
 
   /**
-   * Like `tail`, in batches of 1 to `size` records. A batch also ends at BATCH_BYTES and at the end of the log, so it
-   * never waits for a record.
+   * Like `tail`, in batches of 1 to `size` records. A batch also ends at BATCH_BYTES, before lost records and at the
+   * end of the log, so it never waits for a record.
    */
   async *batches(
     log: string,
@@ -181,16 +181,21 @@ export class AppendLogs {
   ): AsyncGenerator<readonly LogRecord[], void, undefined> {
     let batch: LogRecord[] = [];
     let bytes = 0;
-    for await (const { records, isLast } of this.#tailPages(log, options, options.signal)) {
-      for (const record of records) {
-        batch.push(record);
-        bytes += memoryOf(record);
-        if (batch.length < size && bytes < BATCH_BYTES && !(isLast && record === records.at(-1))) continue;
-        options.signal.throwIfAborted();
-        yield batch;
-        batch = [];
-        bytes = 0;
+    try {
+      for await (const { records, isLast } of this.#tailPages(log, options, options.signal)) {
+        for (const record of records) {
+          batch.push(record);
+          bytes += memoryOf(record);
+          if (batch.length < size && bytes < BATCH_BYTES && !(isLast && record === records.at(-1))) continue;
+          options.signal.throwIfAborted();
+          yield batch;
+          batch = [];
+          bytes = 0;
+        }
       }
+    } catch (error) {
+      if (batch.length > 0 && lostOf(error) !== undefined) yield batch;
+      throw error;
     }
   }
 

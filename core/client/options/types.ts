@@ -217,7 +217,7 @@ export interface ReadOptions extends PeriodOptions {
   readonly limit?: number | undefined;
   /** If true, any server may respond from its local state, which may be out of date. */
   readonly stale?: boolean | undefined;
-  /** Awaited with the error if the read would fail with `trimmed-away`. It then continues with the oldest record. */
+  /** Awaited with the error if the read would fail with `trimmed-away` or `records-lost`. It then continues after the gap. */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
 }
 

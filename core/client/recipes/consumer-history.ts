@@ -69,7 +69,7 @@ export interface LogRange {
   readonly high: number;
 }
 
-/** Returns fewer records than the range has if they exceed THOROUGH_BYTES, or if a trim or a deletion interferes. */
+/** Returns fewer records than the range has if they exceed THOROUGH_BYTES, or if some are gone. */
 async function readRange(client: Primitives, { log, identity, low, high }: LogRange): Promise<LogRecord[]> {
   const records: LogRecord[] = [];
   let bytes = 0;
@@ -80,7 +80,7 @@ async function readRange(client: Primitives, { log, identity, low, high }: LogRa
       if (bytes > THOROUGH_BYTES) break;
     }
   } catch (error) {
-    if (!isRefusal(error, 'trimmed-away', 'no-such-log')) throw error;
+    if (!isRefusal(error, 'trimmed-away', 'no-such-log', 'records-lost')) throw error;
   }
   return records;
 }

@@ -1,6 +1,7 @@
 /** A consumer's stored position, and whether it is still valid after its log was trimmed, recreated or restored. */
 
 import { crc32c } from '../../base/crc32c.ts';
+import type { LostRecords } from '../../base/errors.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt, type LogRecord } from '../data/log-record.ts';
@@ -62,6 +63,10 @@ const checksumOf = ({ data }: LogRecord): number => crc32c(data.subarray(-CHECKS
 export function positionAfter(records: readonly LogRecord[], { history }: Position): Position {
   const last = records.at(-1) as LogRecord;
   return { cursor: last.cursor, checksum: checksumOf(last), history: extendHistory(history, records) };
+}
+
+export function positionAfterLost({ to }: LostRecords, { cursor }: Position): Position {
+  return { cursor: cursorAt(to, parseCursor(cursor).identity), checksum: null, history: [] };
 }
 
 /** Gives a position that has no history one from the records before it. */

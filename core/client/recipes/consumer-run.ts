@@ -13,7 +13,7 @@ import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
 import { checkNoOptions } from '../options/validate-names.ts';
-import { isRefusal } from '../request/outcome.ts';
+import { isRefusal, lostOf } from '../request/outcome.ts';
 import { RETRY_DELAY_MS } from '../request/retry.ts';
 import { THOROUGH_BYTES } from './consumer-history.ts';
 import {
@@ -24,16 +24,19 @@ import {
   parseCursor,
   parsePosition,
   positionAfter,
+  positionAfterLost,
   positionAt,
   positionAtTime,
   positionForms,
   withHistory,
 } from './consumer-position.ts';
 import { firstWithin, writeState } from './full-tables.ts';
-import { refusalForGap } from './gap-errors.ts';
+import { refusalForGap, refusalForLost } from './gap-errors.ts';
 import { unexpectedValueError } from './layout.ts';
 import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
+
+const GAP_REMEDY = 'seek the consumer to continue';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
 export interface ConsumeOptions<Batch = undefined>
@@ -58,8 +61,8 @@ export interface ConsumeOptions<Batch = undefined>
   /** Limits the handler's time for one record or batch, as `JobOptions.timeLimitMs` does. The position then stays. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * Called if unconsumed records were trimmed, also ones after the time `from`, or if the log was recreated or is not
-   * the one of an imported position. The consumer awaits it, and then continues with the oldest record. If it fails,
+   * Called if unconsumed records were trimmed or are lost, also ones after the time `from`, or if the log was recreated
+   * or is not the one of an imported position. The consumer awaits it, and then continues after the gap. If it fails,
    * the position stays. Without this callback, the call rejects with the error.
    */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
@@ -135,7 +138,7 @@ export class ConsumerRun {
   }
 
   async *#batches(signal: AbortSignal): AsyncGenerator<readonly LogRecord[], void, undefined> {
-    const { client, logs, log, options } = this.#consumer;
+    const { client, logs, log, action, options } = this.#consumer;
     const { batch = 1, follow = true } = options;
     for (;;) {
       this.#position = await this.#resume(signal);
@@ -143,11 +146,20 @@ export class ConsumerRun {
       try {
         return yield* logs.batches(log, batch, { from: cursor, follow, signal });
       } catch (error) {
-        const isGap = isRefusal(error, 'trimmed-away', 'no-such-log');
-        if (!isGap) throw error;
-        await sleep(client.clock, RETRY_DELAY_MS);
+        const lost = lostOf(error);
+        if (lost !== undefined) {
+          await this.#reportGap(refusalForLost(action, lost, GAP_REMEDY), signal);
+          await this.#store(positionAfterLost(lost, this.#position));
+        } else if (isRefusal(error, 'trimmed-away', 'no-such-log')) await sleep(client.clock, RETRY_DELAY_MS);
+        else throw error;
       }
     }
+  }
+
+  async #reportGap(error: RefusedError, signal: AbortSignal): Promise<void> {
+    const { action, options } = this.#consumer;
+    if (!options.onGap) throw error;
+    await awaitGapCallback(options.onGap(error), action, signal);
   }
 
   /** Reads the stored position, and replaces it if it is absent or not valid in the current log. */
@@ -167,11 +179,7 @@ export class ConsumerRun {
     const stored = parsePosition(entry);
     if (stored === null) throw unexpectedValueError(entry, action);
     const located = await locatePosition(client, log, stored, THOROUGH_BYTES);
-    if (located.state !== 'ok') {
-      const error = gapError(action, stored, located);
-      if (!options.onGap) throw error;
-      await awaitGapCallback(options.onGap(error), action, signal);
-    }
+    if (located.state !== 'ok') await this.#reportGap(gapError(action, stored, located), signal);
     const position = await withHistory(client, log, located.position);
     return located.position === stored ? position : this.#store(position);
   }
@@ -255,7 +263,7 @@ export function gapError(
   action: string,
   stored: Position,
   { state, position }: LocatedPosition,
-  remedy = 'seek the consumer to continue',
+  remedy = GAP_REMEDY,
 ): RefusedError {
   const { offset, cluster } = parseCursor(stored.cursor);
   if (state === 'log-replaced') {

@@ -127,7 +127,7 @@ export class Consumers {
    * If the handler throws, the call rejects with that error, and the next instance receives the same record. If the
    * error is due to an outage or the loss of the lock, the call queues again instead.
    *
-   * @throws RefusedError with reason no-such-log or trimmed-away; see `onGap`
+   * @throws RefusedError with reason no-such-log, trimmed-away or records-lost; see `onGap`
    */
   async consume<Batch extends number | undefined = undefined>(
     log: string,

@@ -176,6 +176,10 @@ function lostError({ action }: RequestContext, lost: LostRecords): RefusedError 
   return Object.assign(new RefusedError(message, CODES.trimmed, 'records-lost'), { lost });
 }
 
+/** The records that a read could not return because they are lost, if that is what the error says. */
+export const lostOf = (error: unknown): LostRecords | undefined =>
+  error instanceof RefusedError ? error.lost : undefined;
+
 export function isRefusal(error: unknown, ...reasons: readonly Reason[]): boolean {
   return error instanceof RefusedError && reasons.some((reason) => reason === error.reason);
 }

@@ -90,7 +90,8 @@ export class RecordWorker {
   /** Starts now if a log has changed or much data is pending, and otherwise after the batching delay. */
   startSoon(): void {
     const { clock } = this.#parts;
-    const isMuch = this.writer.bufferedBytes >= LINGER_BYTES || this.writer.bufferedCount >= UNWRITTEN_RECORDS_MAX;
+    const isMuch =
+      this.writer.bufferedBytes >= LINGER_BYTES || this.writer.bufferedCount >= UNWRITTEN_RECORDS_MAX;
     if (this.files.changed.size > 0 || isMuch) return this.start();
     if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
     if (this.#lingerTimer !== null || this.#isStopped) return;

@@ -8,6 +8,7 @@ import {
   SCANNED_ENTRIES_MAX,
 } from '#core/server/service/reads/time-search.ts';
 import { RecordTimes } from '#core/state-machine/record-times.ts';
+import { DamagedRecordsError, DamageError } from '#core/storage/interface.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const YEAR_MS = 31_536_000_000;
@@ -88,4 +89,20 @@ test('findByTime: counts the records without a time, unless the period begins af
   t.like(await findByTime(log, 0, since(NOW_MS + 1)), { offset: 5, untimed: 0 });
   t.like(await findByTime(log, 4, since(0)), { offset: 4, untimed: 0 });
   t.like(await findByTime(logOf([], { untimed: 2 }), 0, since(NOW_MS)), { offset: 2, untimed: 2 });
+});
+
+test('findByTime: lost records fail only a search that begins at them, so a reader skips no intact record', async (t) => {
+  const intact = logOf(Array.from({ length: 1_000 }, (_, at) => NOW_MS + at));
+  const lost = new DamagedRecordsError(new DamageError('flipped', 'index', 0), {
+    from: 500,
+    to: 502,
+    isLost: true,
+  });
+  const readTimes = (from: number, to: number) =>
+    from < 502 && to > 500 ? Promise.reject(lost) : intact.readTimes(from, to);
+  const log = { ...intact, readTimes };
+  t.like(await findByTime(log, 0, since(NOW_MS + 100)), { offset: 100, isMatch: true });
+  t.like(await findByTime(log, 0, since(NOW_MS + 700)), { offset: 500, isMatch: false });
+  await t.throwsAsync(findByTime(log, 500, since(NOW_MS + 700)), { is: lost });
+  t.like(await findByTime(log, 502, since(NOW_MS + 700)), { offset: 700, isMatch: true });
 });

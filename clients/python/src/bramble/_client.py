@@ -307,8 +307,8 @@ class Client:
         start: where a consumer without a stored position begins. A datetime is as for `seek_consumer`.
         follow: if False, the call returns at the end of the log.
         stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
-        on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
-        continues with the oldest record. Without it, the call raises the error.
+        on_gap: called with the error if unread records were trimmed or are lost, or the log was recreated. The consumer
+        then continues after the gap. Without it, the call raises the error.
         time_limit: limits the handler's time for one record or batch, as for `once`. The position then stays.
         wait: for how long to wait for the cluster at the start; without limit, or 120 s if `follow` is False.
         """

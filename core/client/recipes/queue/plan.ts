@@ -8,13 +8,14 @@
 import type { RefusedError } from '../../../base/errors.ts';
 import { BATCH_WRITES_MAX } from '../../../base/limits.ts';
 import { awaitGapCallback } from '../../callbacks.ts';
+import type { ReadResult } from '../../data/append-log.ts';
 import { cursorAt, type LogRecord } from '../../data/log-record.ts';
 import type { Write } from '../../options/types.ts';
-import { isRefusal } from '../../request/outcome.ts';
+import { describeLost, isRefusal, lostOf } from '../../request/outcome.ts';
 import { THOROUGH_BYTES } from '../consumer-history.ts';
-import { locatePosition, parseCursor, positionAfter } from '../consumer-position.ts';
+import { locatePosition, parseCursor, positionAfter, positionAfterLost } from '../consumer-position.ts';
 import { gapError } from '../consumer-run.ts';
-import { refusalForGap } from '../gap-errors.ts';
+import { refusalForGap, refusalForLost } from '../gap-errors.ts';
 import { type Admission, DELAYED_JOBS_MAX } from './admission.ts';
 import { GAP_REMEDY } from './backlog.ts';
 import {
@@ -67,7 +68,7 @@ export interface PlannedClaim<C> extends PlannedJob {
 
 /** The record of a job, and up to `limit` − 1 that follow it. Empty if the record is gone. */
 export async function readJobRecords(
-  { client, log }: Queue,
+  queue: Queue,
   position: QueuePosition,
   { generation, offset }: JobId,
   limit = 1,
@@ -75,11 +76,20 @@ export async function readJobRecords(
   if (generation !== position.generation) return [];
   try {
     const from = cursorAt(offset, parseCursor(position.cursor).identity);
-    return (await client.read(log, { from, limit })).records;
+    return (await readIntact(queue, from, limit)).records;
   } catch (error) {
-    if (isRefusal(error, 'trimmed-away')) return [];
+    if (isRefusal(error, 'trimmed-away', 'records-lost')) return [];
     throw error;
   }
+}
+
+/** Ends before lost records, and fails only if the first one is lost. */
+function readIntact({ client, log }: Queue, from: string, limit: number): Promise<ReadResult> {
+  return client.read(log, { from, limit }).catch((error: unknown) => {
+    const intactCount = (lostOf(error)?.from ?? 0) - parseCursor(from).offset;
+    if (intactCount <= 0) throw error;
+    return client.read(log, { from, limit: intactCount });
+  });
 }
 
 export class ClaimPlan<C extends Claimant> {
@@ -145,12 +155,14 @@ export class ClaimPlan<C extends Claimant> {
   }
 
   async #choose(): Promise<void> {
-    const { client, log } = this.#queue;
     const admission = this.#admission;
     const { view, due } = admission;
     const limit = Math.max(0, this.#room + this.#reservable - view.pendingRetries);
-    const { records, count } = await client.read(log, { from: this.position.cursor, limit });
-    if (this.#settleLost()) return;
+    const page = await readIntact(this.#queue, this.position.cursor, limit).catch((error: unknown) =>
+      this.#skipLostRecords(error),
+    );
+    if (page === null || this.#settleLost()) return;
+    const { records, count } = page;
     const { open, taken } = this.#splitReserved();
     // With few jobs, each worker gets its share, so that one node does not run them all while the others are idle.
     const unstarted = open.length + count - parseCursor(this.position.cursor).offset;
@@ -309,6 +321,19 @@ export class ClaimPlan<C extends Claimant> {
     if (located.state !== 'trimmed') return;
     const { offset } = parseCursor(stored.cursor);
     this.#park({ generation, offset }, 'trimmed', null, parseCursor(this.position.cursor).offset - offset);
+  }
+
+  /** Rethrows any other error of a read at the queue's position. */
+  async #skipLostRecords(error: unknown): Promise<null> {
+    const lost = lostOf(error);
+    if (lost === undefined) throw error;
+    await this.#reportGap(refusalForLost(this.#queue.action, lost, GAP_REMEDY));
+    const { generation, cursor } = this.position;
+    const { offset } = parseCursor(cursor);
+    const parking = { generation, offset, count: lost.to - offset, attempts: 0, exitCode: null, worker: '' };
+    this.parked.push({ ...parking, cause: 'trimmed', error: describeLost(lost) });
+    this.position = { ...this.position, ...positionAfterLost(lost, this.position) };
+    return null;
   }
 
   async #reportGap(error: RefusedError): Promise<void> {

@@ -89,7 +89,7 @@ export class Queues {
    * If the handler throws, the job is retried later, preferably on another worker. After its last attempt it is parked,
    * with the error's `message` and `exitCode`. An error after a successful `commit` ends the call.
    *
-   * @throws RefusedError with reason no-such-log or trimmed-away; see `onGap`
+   * @throws RefusedError with reason no-such-log, trimmed-away or records-lost; see `onGap`
    */
   async work(log: string, name: string, handler: WorkHandler, options: WorkOptions = {}): Promise<void> {
     const queue = queueOf(this.#client, log, name, 'work on');

@@ -7,7 +7,7 @@ import { pageHead, type RecordPage } from '../../../base/record-page.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { TimeSpan } from '../../../state-machine/image.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
-import type { DamagedRecordsError, Storage } from '../../../storage/interface.ts';
+import { DamagedRecordsError, type Storage } from '../../../storage/interface.ts';
 import type { LogTimes, RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
 import { refusal } from '../responses/response-sender.ts';
 import { findByTime, isIn } from './time-search.ts';
@@ -23,14 +23,20 @@ export function damageRefusal({ from, to, isLost }: DamagedRecordsError): Respon
   return { type: 'refused', code: CODES.trimmed, reason: 'records-lost', leader: '', lost: { from, to } };
 }
 
-export function readPage(
+export async function readPage(
   storage: Storage,
   log: LogInfo,
   from: number,
   body: ReadLogBody,
 ): Promise<RecordPage> {
   const to = Math.min(log.count, from + pageRecords(body));
-  return critical(() => storage.readRecords(log.id, { from, to, bytesMax: PAGE_BYTES_MAX }));
+  try {
+    return await critical(() => storage.readRecords(log.id, { from, to, bytesMax: PAGE_BYTES_MAX }));
+  } catch (error) {
+    // Such a read only locates an offset, as each consumer does with the log's start.
+    if (body.limit === 0 && error instanceof DamagedRecordsError) return { records: [], times: [] };
+    throw error;
+  }
 }
 
 /** Reads the first consecutive records in the request's period. There may be none even before the log's end. */

@@ -6,6 +6,7 @@
  */
 
 import type { TimeSpan } from '../../../state-machine/image.ts';
+import { DamagedRecordsError } from '../../../storage/interface.ts';
 
 /** The times [sinceMs, untilMs). */
 export interface Period {
@@ -39,8 +40,23 @@ export const SCANNED_ENTRIES_MAX = 16 * SCAN_CHUNK_ENTRIES;
 export const isIn = ({ sinceMs, untilMs }: Period, timeMs: number): boolean =>
   timeMs >= sinceMs && timeMs < untilMs;
 
-/** Finds the first record from `from` on whose time is in the period. */
+/**
+ * Finds the first record from `from` on whose time is in the period.
+ *
+ * A reader may skip to the end of the lost records that an error names. So a search ends before lost records, and only
+ * one that begins at them fails.
+ */
 export async function findByTime(log: TimedLog, from: number, period: Period): Promise<Found> {
+  try {
+    return await search(log, from, period);
+  } catch (error) {
+    if (!(error instanceof DamagedRecordsError && error.isLost && error.from > from)) throw error;
+    const spans = log.spans.filter((span) => span.from < error.from);
+    return findByTime({ ...log, count: error.from, spans }, from, period);
+  }
+}
+
+async function search(log: TimedLog, from: number, period: Period): Promise<Found> {
   const untimed = await untimedFrom(log, from, period);
   let remainingEntries = SCANNED_ENTRIES_MAX;
   for (const [at, span] of log.spans.entries()) {

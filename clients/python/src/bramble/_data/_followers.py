@@ -53,8 +53,8 @@ class LogFollower:
             try:
                 event = await self.stream.next()
             except Error as error:
-                await self._operations._pass_gap(error, self._on_gap)
-                await self._skip_gap()
+                await self._operations._pass_gap(error, self._on_gap, ("trimmed-away", "records-lost"))
+                await self._skip_gap(error)
                 continue
             if event.name == "message" and event.data:
                 return record_from(json.loads(event.data), event.id)
@@ -63,10 +63,12 @@ class LogFollower:
             elif event.name == "end":
                 raise Stopped(own_problem("wait-cancelled", "The period has ended"))
 
-    async def _skip_gap(self) -> None:
+    async def _skip_gap(self, gap: Error) -> None:
         self.stream.close()
         after = self.stream.last_id
         start = self._start if after is None else int(after.partition("@")[0]) + 1
+        if gap.reason == "records-lost":
+            start = gap.problem["lost"]["to"]
         query = {"as": "jsonl", "from": start, "limit": 0, "skip-gaps": True, **self._period}
         read_start = functools.partial(self._operations._read_page, self._log, query)
         self.stream.last_id, _ = await self.stream.through_outages(read_start)

@@ -199,12 +199,12 @@ class Operations(KeyWrites):
         try:
             return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), parse)
         except Error as error:
-            await self._pass_gap(error, on_gap)
+            await self._pass_gap(error, on_gap, ("trimmed-away",))
         return await self._read_page(log, {**query, "skip-gaps": True})
 
-    async def _pass_gap(self, error: Error, on_gap: Callable[[Error], object] | None) -> None:
+    async def _pass_gap(self, error: Error, on_gap: Callable[[Error], object] | None, reasons: tuple[str, ...]) -> None:
         """Raises the error, unless it is about a gap that the caller accepts."""
-        if on_gap is None or error.reason != "trimmed-away":
+        if on_gap is None or error.reason not in reasons:
             raise error
         await complete_call(isinstance(self._gateways.runtime, AsyncioRuntime), on_gap, on_gap(error))
 

@@ -61,14 +61,14 @@ def parse_history(value: object, offset: int) -> Marks:
 
 
 async def _read_end(operations: Operations, log: str, low: int, high: int, budget_bytes: int) -> list[Record]:
-    """Reads about `budget_bytes` at the end of a range. Returns what it has if a trim or a deletion interferes."""
+    """Reads about `budget_bytes` at the end of a range. Returns what it has if some records are gone."""
     records: list[Record] = []
     while high > low and budget_bytes > 0:
         first = max(low, high - min(_STEP_RECORDS_MAX, max(1, len(records))))
         try:
             batch = await operations.read(log, first, high - first)
         except Error as error:
-            if error.reason not in ("trimmed-away", "no-such-log"):
+            if error.reason not in ("trimmed-away", "no-such-log", "records-lost"):
                 raise
             break
         if len(batch) != high - first:

@@ -147,12 +147,14 @@ class ConsumerRun:
             raise foreign_value_error(self._key, self._action)
         state, position = await locate(steps, options.log, stored, THOROUGH_BYTES)
         if state != "ok":
-            error = self._gap_error(state, stored, position)
-            if options.on_gap is None:
-                raise error
-            await steps._call(options.on_gap, error)
+            await self._report_gap(self._gap_error(state, stored, position))
         complete = await with_history(steps, options.log, position)
         return complete if position is stored else await self.store(complete)
+
+    async def _report_gap(self, error: Error) -> None:
+        if self._options.on_gap is None:
+            raise error
+        await self._steps._call(self._options.on_gap, error)
 
     def _gap_error(self, state: str, stored: Position, oldest: Position) -> Error:
         offset, start = stored.offset, oldest.offset
@@ -174,9 +176,12 @@ class ConsumerRun:
                 try:
                     records = await unless_stopped(options.stop, functools.partial(self._next_batch, follower))
                 except Error as error:
-                    if error.reason in ("trimmed-away", "no-such-log"):
-                        return False
-                    raise
+                    if error.reason == "records-lost":
+                        await self._report_gap(error)
+                        await self.store(Position(error.problem["lost"]["to"], position.identity))
+                    elif error.reason not in ("trimmed-away", "no-such-log"):
+                        raise
+                    return False
                 self._check()
                 position = position.after(records)
                 await self._process(records, position)
@@ -193,7 +198,12 @@ class ConsumerRun:
         if options.follow and count > 1 and self._end < offset + count:
             self._end = (await position_at(self._steps, options.log, "end")).offset
         while len(records) < min(count, self._end - offset) and size < _BATCH_BYTES:
-            records.append(await follower.next())
+            try:
+                records.append(await follower.next())
+            except Error as error:
+                if error.reason != "records-lost":
+                    raise
+                break  # The next batch begins with this error.
             size += memory_of(records[-1])
         return records
 
