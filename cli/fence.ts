@@ -3,12 +3,16 @@
  * CMD`.
  */
 
-import { CODES } from '../core/base/codes.ts';
 import { RefusedError } from '../core/base/errors.ts';
+import { OuterTokenError } from '../core/client/session/outer-token-error.ts';
 import type { Client, OnceOptions, WriteOptions } from '../core/index.ts';
 import type { Context, Flag } from '../host/parsing/command.ts';
 import { wrongUsage } from '../host/process/exit.ts';
-import { enclosingLocks } from '../service-manager/job/job-environment.ts';
+import {
+  INHERITED_TOKEN_HINT,
+  inheritedTokens,
+  sortInheritedTokens,
+} from '../service-manager/job/inherited-tokens.ts';
 
 export const FENCE_FLAGS: readonly Flag[] = [
   { name: 'lock', type: 'text', placeholder: 'NAME', help: 'write only while holding this lock' },
@@ -34,7 +38,7 @@ export function idempotencyOptions({ settings }: Pick<Context, 'settings'>): Onc
 }
 
 export const FENCE_HELP =
-  'With --lock, the command acquires the lock, writes, and releases it. With --token as well, it writes under a lock that you already hold. Inside bramble lock … -- CMD, both default to that lock; if locks are nested, the innermost applies unless --lock names another.';
+  'With --lock, the command acquires the lock, writes, and releases it. With --token as well, it writes under a lock that you already hold. Inside bramble lock … -- CMD, both default to that lock; if locks are nested, the innermost applies unless --lock names another. In any case, the write is refused once an enclosing lock is lost.';
 
 export interface FenceArguments {
   readonly lock: string;
@@ -53,8 +57,7 @@ export function readFence({
   const lock = settings.text('lock');
   let token = settings.number('token');
   if (settings.source('lock') === 'flag' && settings.source('token') === 'environment') {
-    const enclosingToken = enclosingLocks(environment).get(lock as string);
-    token = enclosingToken === undefined ? null : Number(enclosingToken);
+    token = inheritedTokens(environment).find((each) => each.lock === lock)?.token ?? null;
   }
   if (lock === null && token !== null) {
     throw wrongUsage(`--token ${token} needs --lock NAME, the lock that issued it`);
@@ -64,10 +67,52 @@ export function readFence({
 }
 
 /**
- * Calls `write` with the given lock and token, or with nothing if `fence` is null. If there is no token, the lock is
- * acquired before the write and released after it.
+ * Makes the client's writes depend on the inherited tokens of its cluster. Returns `fence`, but without a token that
+ * belongs to another cluster.
+ */
+export async function inheritTokens(
+  context: Context,
+  client: Client,
+  fence: FenceArguments | null,
+): Promise<FenceArguments | null> {
+  const { own, foreign } = await sortInheritedTokens(context, client);
+  // A script that has acquired its lock again passes the new token.
+  client.outerTokens.require(
+    own.filter(({ lock }) => lock !== fence?.lock || fence.token === null || isInherited(context)),
+  );
+  if (fence === null || !isInherited(context) || !foreign.some(({ lock }) => lock === fence.lock))
+    return fence;
+  return context.settings.source('lock') === 'flag' ? { lock: fence.lock, token: null } : null;
+}
+
+const isInherited = ({ settings }: Context): boolean => settings.source('token') === 'environment';
+
+/**
+ * Calls `write` with the given lock and token, or with nothing if `given` is null. If there is no token, the lock is
+ * acquired before the write and released after it. The write also depends on the inherited tokens.
  */
 export async function withFence<T>(
+  context: Context,
+  client: Client,
+  given: FenceArguments | null,
+  write: (options: WriteOptions) => Promise<T>,
+): Promise<T> {
+  const fence = await inheritTokens(context, client, given);
+  return writeUnder(context, client, fence, write).catch((error: unknown) => {
+    const isStale = error instanceof RefusedError && error.reason === 'token-not-current';
+    // For example, a deployment starts a service while holding a lock, and the service keeps that environment after the
+    // release.
+    if (
+      isStale &&
+      inheritedTokens(context.environment).length > 0 &&
+      (error instanceof OuterTokenError || isInherited(context))
+    )
+      context.output.message(INHERITED_TOKEN_HINT);
+    throw error;
+  });
+}
+
+async function writeUnder<T>(
   context: Context,
   client: Client,
   fence: FenceArguments | null,
@@ -94,8 +139,8 @@ export async function withFence<T>(
 }
 
 /**
- * Like `withFence`, for a change that cannot carry a fencing token. The token, which may be a shared one, is checked
- * just before.
+ * Like `withFence`, for a change that takes no fencing token, such as a recipe's, which writes under a lock of its own. The
+ * token, which may be a shared one, becomes an outer token.
  */
 export function withCheckedFence<T>(
   context: Context,
@@ -103,13 +148,17 @@ export function withCheckedFence<T>(
   fence: FenceArguments | null,
   change: () => Promise<T>,
 ): Promise<T> {
-  return withFence(context, client, fence, async ({ token }) => {
-    if (token === undefined) return change();
-    const lock = await client.locks.find(token.lock);
-    if (lock?.grants.some((grant) => grant.token === token.token)) return change();
-    const message = `The fencing token ${token.token} of lock "${token.lock}" is not current, so nothing was changed`;
-    throw new RefusedError(message, CODES.notHolder, 'token-not-current');
-  });
+  return withFence(
+    context,
+    client,
+    fence,
+    ({ lock, token = lock && { lock: lock.name, token: lock.token } }) => {
+      const { outerTokens } = client;
+      if (token !== undefined)
+        outerTokens.require([...outerTokens.tokens.filter((each) => each.lock !== token.lock), token]);
+      return change();
+    },
+  );
 }
 
 /**
@@ -117,18 +166,11 @@ export function withCheckedFence<T>(
  * succeed; otherwise rethrows `error`.
  */
 async function retryWithoutInheritedToken<T>(
-  { settings, output }: Context,
+  { settings }: Context,
   error: unknown,
   write: () => Promise<T>,
 ): Promise<T> {
   if (!(error instanceof RefusedError) || settings.source('token') !== 'environment') throw error;
-  if (error.reason === 'token-not-current') {
-    // For example, a deployment starts a service while holding a lock, and the service keeps that environment after the
-    // release.
-    output.message(
-      'BRAMBLE_TOKEN and BRAMBLE_LOCK were inherited from an enclosing bramble lock. Unset them in processes that outlive that lock or write to another cluster',
-    );
-  }
   const isExplicit = settings.source('lock') === 'flag' || settings.switch('bound');
   // CMD runs under a shared lock, whose token does not permit writes.
   if (isExplicit || error.reason !== 'token-is-shared') throw error;

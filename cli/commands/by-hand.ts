@@ -7,6 +7,7 @@ import type { Command, Context } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import type { Outcome, StopStart } from '../../service-manager/control/stop-start.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 
 const NAME_HELP = 'NAME is a service’s name or address, or the name of its unit or container.';
 
@@ -30,6 +31,7 @@ async function withService(
   return withClient(
     context,
     async (client) => {
+      await refuseFormerHolder(context, client);
       const options = await findService(context, client);
       await use(new StopStart(client, options), options.ownName, options.label);
     },

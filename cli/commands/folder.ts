@@ -7,6 +7,7 @@ import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { withFence } from '../fence.ts';
 import { labelOf } from '../folder/label.ts';
 import type { Lookup } from '../folder/service-name.ts';
 import { parseSaveTime, TIME_EXAMPLES } from '../times.ts';
@@ -217,7 +218,7 @@ export const FOLDER_DELETE: Command = {
     const name = await findLock(context, { reach: 'cluster' });
     const { deleteSaves } = await import('../../service-manager/folder/delete.ts');
     return withClient(context, async (client) => {
-      await deleteSaves(client, name);
+      await withFence(context, client, null, () => deleteSaves(client, name));
       await confirm(
         context,
         { name },

@@ -11,6 +11,7 @@ import { compactDuration, formatDuration } from '../../host/parsing/durations.ts
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { runsJob } from '../../service-manager/container/container-flags.ts';
+import { inheritedTokens, refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import type { HoldOptions } from '../../service-manager/lock/acquire.ts';
 import {
   GRACE_FLAG,
@@ -208,7 +209,14 @@ export const LOCK_RELEASE: Command = {
       );
     }
     return withClient(context, async (client) => {
-      await client.locks.forceRelease(name);
+      // This entry cannot check a token. So it ends only the grants that existed while the inherited ones were current.
+      const isNested = inheritedTokens(context.environment).length > 0;
+      const grants = isNested ? ((await client.locks.find(name))?.grants ?? []) : null;
+      await refuseFormerHolder(context, client);
+      await client.locks.forceRelease(
+        name,
+        grants ? { upToToken: Math.max(0, ...grants.map(({ token }) => token)) } : {},
+      );
       await confirm(context, { lock: name, released: true }, `Released lock "${name}".`);
     });
   },

@@ -4,6 +4,7 @@ import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connect
 import { confirm } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { showingOwnRescues } from './by-hand.ts';
 
 export const MOVE: Command = {
@@ -40,6 +41,7 @@ export const MOVE: Command = {
     return withClient(
       context,
       async (client) => {
+        await refuseFormerHolder(context, client);
         const options = await findService(context, client);
         const isForced = context.settings.switch('from-last-save');
         const moved = await new Move(client, { ...options, isForced }).run();

@@ -18,6 +18,7 @@ import {
   TIME_LIMIT_FLAG,
   WAIT_FLAG,
 } from '../../service-manager/supervisor/hold-flags.ts';
+import { withFence } from '../fence.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const PERIOD_MS_MAX = 366 * 86_400_000;
@@ -182,7 +183,7 @@ export const ONCE_DELETE: Command = {
   async run(context) {
     const name = context.positionals[0] as string;
     return withClient(context, async (client) => {
-      await client.jobs.delete(name);
+      await withFence(context, client, null, () => client.jobs.delete(name));
       await confirm(context, { job: name, deleted: true }, `Deleted job "${name}".`);
     });
   },

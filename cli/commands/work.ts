@@ -19,6 +19,7 @@ import {
   TIME_LIMIT_FLAG,
   WAIT_FLAG,
 } from '../../service-manager/supervisor/hold-flags.ts';
+import { withFence } from '../fence.ts';
 import { errorLine } from '../recipes/error-line.ts';
 
 const CONCURRENCY_MAX = 256;
@@ -324,7 +325,9 @@ const WORK_RETRY: Command = {
     const { log, name } = readQueue(context);
     const offsets = readOffsets(context);
     return withClient(context, async (client) => {
-      const { count, gone } = await client.queues.retry(log, name, offsets);
+      const { count, gone } = await withFence(context, client, null, () =>
+        client.queues.retry(log, name, offsets),
+      );
       await confirm(
         context,
         { log, queue: name, retried: count, gone },
@@ -348,7 +351,7 @@ const WORK_DROP: Command = {
     const { log, name } = readQueue(context);
     const offsets = readOffsets(context);
     return withClient(context, async (client) => {
-      const { count } = await client.queues.drop(log, name, offsets);
+      const { count } = await withFence(context, client, null, () => client.queues.drop(log, name, offsets));
       await confirm(
         context,
         { log, queue: name, dropped: count },
@@ -367,7 +370,7 @@ const WORK_DELETE: Command = {
   async run(context) {
     const { log, name } = readQueue(context);
     return withClient(context, async (client) => {
-      await client.queues.delete(log, name);
+      await withFence(context, client, null, () => client.queues.delete(log, name));
       await confirm(context, { log, queue: name, deleted: true }, `Deleted queue "${name}" of "${log}".`);
     });
   },

@@ -7,12 +7,14 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { openFolder } from '../../service-manager/folder/open-folder.ts';
 import { renameMarkers, renameSaves } from '../../service-manager/folder/rename.ts';
 import { readHead } from '../../service-manager/folder/replay.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { findPlace } from './versions.ts';
 
 export function renameFolder(context: Context, from: string, to: string): Promise<number> {
   const place = findPlace(context, from) ?? findPlace(context, to);
   const folder = place && openFolder(context, place);
   return withClient(context, async (client) => {
+    await refuseFormerHolder(context, client);
     await renameSaves(client, from, to, undefined, (text) => context.output.message(text));
     const isSaved = (await readHead(client, to)).head !== null;
     const hasMoved = folder !== null && (await renameMarkers(folder, from, to));

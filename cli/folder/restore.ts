@@ -28,6 +28,7 @@ import type { Entries } from '../../service-manager/folder/replay.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
 import { whileExclusive } from '../../service-manager/folder/takeover.ts';
 import { Totals } from '../../service-manager/folder/walk.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { localTime } from '../times.ts';
 import { labelOf } from './label.ts';
 import { replaceSave } from './replace-save.ts';
@@ -46,6 +47,7 @@ import {
 export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
   const label = labelOf(context, name);
   const use = async (client: Client): Promise<void> => {
+    await refuseFormerHolder(context, client);
     const { hadCandidate } = await restore(context, client, name, version).catch(
       failing(`Cannot restore "${label}" from ${version}`),
     );

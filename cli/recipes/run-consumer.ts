@@ -14,6 +14,7 @@ import { outageReporter } from '../../host/connection/client.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | 'ttlMs' | 'waitMs'> {
@@ -47,6 +48,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
   const { output } = context;
   const { log, name, batch, graceMs, timeLimitMs, skipGaps, ...options } = plan;
   return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
+    await refuseFormerHolder(context, client, `${log}.consumer.${name}`);
     const { interrupted, program, job } = supervisor;
     let stdoutExit: number | null = null;
     context.outliveStdout((failed) => {

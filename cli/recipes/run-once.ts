@@ -5,6 +5,7 @@ import type { JobContext, JobOptions } from '../../core/index.ts';
 import { outageReporter } from '../../host/connection/client.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { type RunOptions, supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 /** `jobs.once` records `exitCode` as the result of the run. */
@@ -22,6 +23,7 @@ export function runOnce(context: Context, options: JobOptions, limits: RunOption
   const report = (json: object): Promise<void> | undefined =>
     settings.switch('json') ? output.json({ job: name, ...json }) : undefined;
   return supervise(context, { waitMs: options.waitMs ?? options.everyMs }, async (client, supervisor) => {
+    await refuseFormerHolder(context, client, `${name}.once`);
     const signal = supervisor.interrupted;
     let exitCode: number | null = null;
     const run = async ({ lock, period, attempt }: JobContext): Promise<void> => {

@@ -25,6 +25,7 @@ import { hasExplicitTimeout, outageReporter } from '../../host/connection/client
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import type { JobEnd } from '../../service-manager/job/job.ts';
 import { type RunResult, type Supervisor, supervise } from '../../service-manager/supervisor/supervisor.ts';
 import { TaggedCommits } from './result-origin.ts';
@@ -62,9 +63,10 @@ class AttemptError extends Error {
 const SUSPENDED = new Error('the worker is suspended');
 
 export function runWorker(context: Context, plan: WorkerPlan): Promise<number> {
-  return supervise(context, { waitMs: startWaitMs(plan.options) }, (client, supervisor) =>
-    new CommandWorker(context, plan, client, supervisor).run(),
-  );
+  return supervise(context, { waitMs: startWaitMs(plan.options) }, async (client, supervisor) => {
+    await refuseFormerHolder(context, client, client.queues.steps(plan.log, plan.name).lock);
+    return new CommandWorker(context, plan, client, supervisor).run();
+  });
 }
 
 class CommandWorker {

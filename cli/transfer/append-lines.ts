@@ -15,7 +15,7 @@ import { readTextLines } from '../../host/io/text-lines.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
-import { type FenceArguments, idempotencyOptions, withFence } from '../fence.ts';
+import { type FenceArguments, idempotencyOptions, inheritTokens, withFence } from '../fence.ts';
 import { AppendReport } from './append-report.ts';
 import { RECORD_LINE_FORMAT } from './formats.ts';
 import { LineSource, type ReadLines } from './line-source.ts';
@@ -109,8 +109,10 @@ async function fenceOptions(
     isFile,
   }: { readonly log: string; readonly fence: FenceArguments | null; readonly isFile: boolean },
 ): Promise<AppendAllOptions> {
-  if (fence === null) return {};
-  const { lock, token } = fence;
+  const onOutage = outageReporter(context);
+  const own = await outlastOutage(client.clock, () => inheritTokens(context, client, fence), { onOutage });
+  if (own === null) return {};
+  const { lock, token } = own;
   if (token === null) return { lock, lockPerBatch: !isFile };
   if (context.settings.source('token') !== 'environment') return { token: { lock, token } };
   // Only a write shows whether an inherited token applies, and stdin cannot be read twice. So a transaction that can
@@ -121,11 +123,9 @@ async function fenceOptions(
   ];
   return withFence(context, client, fence, async ({ token }) => {
     const write = () => client.write(test, { token });
-    await outlastOutage(client.clock, write, { onOutage: outageReporter(context) }).catch(
-      (error: unknown) => {
-        if (isRefusal(error, 'token-not-current', 'token-is-shared', 'token-required')) throw error;
-      },
-    );
+    await outlastOutage(client.clock, write, { onOutage }).catch((error: unknown) => {
+      if (isRefusal(error, 'token-not-current', 'token-is-shared', 'token-required')) throw error;
+    });
     return { token };
   });
 }

@@ -11,7 +11,7 @@ import { RefusedError } from '../../core/base/errors.ts';
 import { BATCH_WRITES_MAX, RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Client, WriteOptions } from '../../core/index.ts';
 import type { Context } from '../../host/parsing/command.ts';
-import { type FenceArguments, withFence } from '../fence.ts';
+import { type FenceArguments, inheritTokens, withFence } from '../fence.ts';
 
 export type KeyWrite =
   { readonly put: string; readonly value: string; readonly ttlMs?: number } | { readonly delete: string };
@@ -96,13 +96,13 @@ class KeyWriter {
 }
 
 /** Calls `use` with a writer. A lock that the command has to acquire is held for all writes. */
-export function withKeyWriter<T>(
+export async function withKeyWriter<T>(
   context: Context,
   client: Client,
   fence: FenceArguments | null,
   use: (writer: KeyWriter) => Promise<T>,
 ): Promise<T> {
-  if (fence?.token === null)
+  if ((await inheritTokens(context, client, fence))?.token === null)
     return withFence(context, client, fence, (options) =>
       use(new KeyWriter(client, (write) => write(options))),
     );

@@ -118,14 +118,23 @@ export type TransactionWrite =
   /** Appends several records in one step, whose result is the first offset. Needs cluster version 6. */
   | { readonly type: 'append-many'; readonly log: string; readonly records: readonly Uint8Array[] };
 
-/** The operations that accept an idempotency key. */
-export type WriteOperation =
+/** A write of keys or logs. */
+export type PlainWrite =
   | LogOperation
   | KeyOperation
   /** A transaction: applies all writes in order, or none. */
   | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly TransactionWrite[] }
   /** Executes the operation only if the fencing token is current. Needs cluster version 6 for a log. */
   | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation | LogMaintenance };
+
+/** The operations that accept an idempotency key. */
+export type WriteOperation =
+  | PlainWrite
+  /**
+   * Executes the write only if each token belongs to a current grant of its lock, exclusive or shared. Otherwise the result
+   * has code 6, the reason token-not-current, and the 1-based position of a stale token. Needs cluster version 7.
+   */
+  | { readonly type: 'if-held'; readonly tokens: readonly Fence[]; readonly operation: PlainWrite };
 
 /** Identifies a write of a client that numbers its writes. */
 export interface ClientSequence {

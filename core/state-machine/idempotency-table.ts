@@ -123,6 +123,7 @@ export class IdempotencyTable {
 
 /** An upper bound on the bytes that this operation's cached result counts against the table's size limit. */
 export function estimateResultBytes(key: string, operation: WriteOperation): number {
+  if (operation.type === 'if-held') return estimateResultBytes(key, operation.operation);
   return cachedResultBytes({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 

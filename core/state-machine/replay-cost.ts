@@ -15,7 +15,8 @@ export function replayCostOf(command: Command, { kvChanges, files, granted, ende
   for (const effect of files)
     cost += 1 + (effect.type === 'append' ? effect.data.length / BYTES_PER_UNIT : 0);
   if (command.type !== 'request') return cost;
-  const operation = 'operation' in command.operation ? command.operation.operation : command.operation;
+  let { operation } = command;
+  while ('operation' in operation) operation = operation.operation;
   if (operation !== command.operation) cost += ENTRY_COST;
   // The steps of a transaction are checked even if it is then refused.
   return operation.type === 'batch' ? Math.max(cost, ENTRY_COST + operation.writes.length) : cost;

@@ -90,6 +90,8 @@ export function validateOperation(operation: Operation): Reason | null {
       return isValue(operation.value) ? null : 'bad-value';
     case 'fenced':
       return validateFence(operation.fence) ?? validateOperation(operation.operation);
+    case 'if-held':
+      return operation.tokens.map(validateFence).find(Boolean) ?? validateOperation(operation.operation);
     case 'batch':
       return (
         validateWrites(operation.writes) ?? (operation.fence === null ? null : validateFence(operation.fence))

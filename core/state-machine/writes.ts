@@ -42,6 +42,12 @@ export class Writes {
         return this.#logs.trim(operation.log, operation.before, draft);
       case 'fenced':
         return this.#checkFenced(operation, draft) ?? this.execute(operation.operation, draft);
+      case 'if-held': {
+        const stale = operation.tokens.findIndex((token) => !this.#isGranted(token));
+        if (stale < 0) return this.execute(operation.operation, draft);
+        draft.hasStaleToken = true;
+        return refused(CODES.comparisonFailed, 'token-not-current', stale + 1);
+      }
       case 'batch':
         return (
           this.#checkTransactionFence(operation.writes, operation.fence, draft) ??

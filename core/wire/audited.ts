@@ -8,6 +8,7 @@ export function auditedAction(operation: Operation | ClusterChange, effects?: Ef
   switch (operation.type) {
     case 'once':
     case 'fenced':
+    case 'if-held':
       return auditedAction(operation.operation);
     case 'administer':
       return auditedAction(operation.change);

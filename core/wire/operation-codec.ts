@@ -22,6 +22,7 @@ import type {
   LogInfo,
   LogMaintenance,
   Operation,
+  PlainWrite,
   Retention,
   SessionProfile,
   TransactionWrite,
@@ -132,8 +133,7 @@ const FENCEABLE: Variants<KeyOperation | LogMaintenance> = {
   ],
 };
 
-/** The operations that may have an idempotency key. */
-const WRITES: Variants<WriteOperation> = {
+const PLAIN_WRITES: Variants<PlainWrite> = {
   ...FENCEABLE,
   append: [5, { log: NAME, data: BYTES, fence: nullable(FENCE) }],
   'create-log': [
@@ -146,6 +146,18 @@ const WRITES: Variants<WriteOperation> = {
     { fence: FENCE, operation: union<KeyOperation | LogMaintenance>('fenced operation', FENCEABLE) },
   ],
   batch: [17, { fence: nullable(FENCE), writes: list(DECODED_BATCH_WRITES_MAX, TRANSACTION_WRITE) }],
+};
+
+/** The number of tokens in `if-held`. */
+export const OUTER_TOKENS_MAX = 16;
+
+/** The operations that may have an idempotency key. */
+const WRITES: Variants<WriteOperation> = {
+  ...PLAIN_WRITES,
+  'if-held': [
+    48,
+    { tokens: list(OUTER_TOKENS_MAX, FENCE), operation: union<PlainWrite>('plain write', PLAIN_WRITES) },
+  ],
 };
 
 const ACQUIRE: Codec<Extract<Operation, { type: 'acquire' }>> = {

@@ -8,7 +8,7 @@
  *   decode and execute the item. test/compatibility/released-decoders.test.ts checks that with its own code.
  */
 
-import type { Command, Fence, Operation, TransactionWrite } from '../state-machine/commands.ts';
+import type { Command, Fence, Operation, PlainWrite, TransactionWrite } from '../state-machine/commands.ts';
 
 /** A constant, or a function of the item for a type whose items differ. */
 type Trait<Item, Value> = Value | ((item: Item) => Value);
@@ -142,6 +142,14 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     lock: fenceLock,
     frees: 'none',
   },
+  'if-held': {
+    version: ({ operation }) => Math.max(7, operationVersion(operation)),
+    grows: ({ operation }) => growthOf(operation),
+    sender: ({ operation }) => senderOf(operation),
+    needsTime: ({ operation }, hasAgeLimit) => needsTime(operation, hasAgeLimit),
+    lock: ({ operation }) => lockOf(operation),
+    frees: 'none',
+  },
   once: {
     version: ({ operation }) => operationVersion(operation),
     grows: ({ operation }) => growthOf(operation),
@@ -242,12 +250,22 @@ export function needsTime(operation: Operation, hasAgeLimit: HasAgeLimit): boole
 
 /** Whether an operation may append a record. If so, the leader records its wall clock in the entry. */
 export function appends(operation: Operation): boolean {
-  if (operation.type === 'once') return appends(operation.operation);
+  if ('operation' in operation) return appends(operation.operation);
   return operation.type === 'batch' ? operation.writes.some(isAppend) : isAppend(operation);
 }
 
 const isAppend = ({ type }: Operation | TransactionWrite): boolean =>
   type === 'append' || type === 'append-many';
+
+export function isPlainWrite(operation: Operation): operation is PlainWrite {
+  return 'log' in operation || 'fence' in operation || operation.type.startsWith('kv-');
+}
+
+/** The fence of a write, or null if it has none. */
+export function fenceOf(operation: Operation): Fence | null {
+  if ('fence' in operation) return operation.fence;
+  return 'operation' in operation ? fenceOf(operation.operation) : null;
+}
 
 export function lockOf(operation: Operation): string | null {
   return read(operationRow(operation).lock, operation);

@@ -34,3 +34,8 @@ export function parseServerAddress(text: string): string | null {
 }
 
 export const SERVER_ADDRESS_FORM = 'IP-ADDRESS:PORT, such as 10.0.0.11:7700 or [fd00::1]:7700';
+
+/** Whether two lists of servers have one in common, and so name the same cluster. */
+export function shareAddress(a: readonly string[], b: readonly string[]): boolean {
+  return a.some((address) => b.some((other) => parseAddress(other) === parseAddress(address)));
+}

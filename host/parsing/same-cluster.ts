@@ -12,7 +12,7 @@ import { readKeyFile } from '../../core/node/keys-file.ts';
 import { readUserText } from '../../core/node/user-file.ts';
 import { deriveKey, type Key } from '../../core/wire/keys.ts';
 import { badConfiguration } from '../process/exit.ts';
-import { parseAddress } from './addresses.ts';
+import { shareAddress } from './addresses.ts';
 import type { Context } from './command.ts';
 import { readInsecure } from './insecure.ts';
 import { fromFolder } from './paths.ts';
@@ -70,12 +70,11 @@ function findTokenOverride({ command, settings, folder }: Input): Override | nul
   }
 }
 
-/** Whether a variable has replaced all of the file's addresses. Lists that share an address name one cluster. */
+/** Whether a variable has replaced all of the file's addresses. */
 function hasOtherAddresses({ settings }: Input, flag: string): boolean {
   const inFile = settings.inFile(flag);
   if (!Array.isArray(inFile) || settings.source(flag) !== 'environment') return false;
-  const used = settings.list(flag) as readonly string[];
-  return !used.some((address) => inFile.some((other) => parseAddress(other) === parseAddress(address)));
+  return !shareAddress(inFile, settings.list(flag) as readonly string[]);
 }
 
 /** Throws if the variables name another cluster than --config. Otherwise returns a warning for each replaced list of addresses. */

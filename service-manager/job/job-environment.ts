@@ -7,28 +7,20 @@ import { resolve } from 'node:path';
 import type { Context } from '../../host/parsing/command.ts';
 import { readInsecure } from '../../host/parsing/insecure.ts';
 import { fromFolder, PROC_SELF_CWD } from '../../host/parsing/paths.ts';
+import { chainVariables, inheritedTokens, type OwnToken } from './inherited-tokens.ts';
 
 /** Null removes the variable from CMD's environment. */
 type Variables = Record<string, string | null>;
 
-/**
- * Returns the locks that this command runs under, with their fencing tokens, innermost last. BRAMBLE_LOCK is the
- * innermost; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) lists the others.
- */
-export function enclosingLocks(environment: Context['environment']): ReadonlyMap<string, string> {
-  const { BRAMBLE_LOCK = '', BRAMBLE_TOKEN = '', BRAMBLE_OUTER_LOCKS = '' } = environment;
-  const outer = BRAMBLE_OUTER_LOCKS.split(',').map((pair) => pair.split('=') as [string, string]);
-  return new Map([...outer, [BRAMBLE_LOCK, BRAMBLE_TOKEN] as const].filter(([lock]) => lock !== ''));
-}
-
-export function jobVariables(context: Context, name: string, token: number | null): Variables {
-  const variables = {
-    BRAMBLE_LOCK: name,
-    BRAMBLE_TOKEN: token?.toString() ?? null,
-    ...connectionVariables(context),
-  };
-  const outer = [...enclosingLocks(context.environment)].map((entry) => entry.join('='));
-  return outer.length > 0 ? { ...variables, BRAMBLE_OUTER_LOCKS: outer.join(',') } : variables;
+/** `beginsChain`: CMD does not depend on the locks under which this command was started. */
+export function jobVariables(
+  context: Context,
+  own: Omit<OwnToken, 'servers'>,
+  beginsChain: boolean,
+): Variables {
+  const outer = beginsChain ? [] : inheritedTokens(context.environment);
+  const servers = context.settings.list('servers') ?? [];
+  return { ...chainVariables(outer, { ...own, servers }), ...connectionVariables(context) };
 }
 
 /** The variables that let a `bramble` inside CMD connect to the same servers. */

@@ -13,7 +13,7 @@ import type { Context } from '../../host/parsing/command.ts';
 import { humanDuration } from '../../host/parsing/durations.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import type { Signals } from '../../host/process/signals.ts';
-import { enclosingLocks } from '../job/job-environment.ts';
+import { inheritedTokens } from '../job/inherited-tokens.ts';
 
 /** How often the terminal's progress line is updated. */
 const PROGRESS_INTERVAL_MS = 1_000;
@@ -78,7 +78,9 @@ export async function requestLock(request: AcquireRequest, signal: AbortSignal):
       onQueued: () => {
         request.onQueued?.();
         // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
-        if (!enclosingLocks(context.environment).has(options.name)) return;
+        const { environment } = context;
+        const enclosing = [environment.BRAMBLE_LOCK, ...inheritedTokens(environment).map(({ lock }) => lock)];
+        if (!enclosing.includes(options.name)) return;
         const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
         context.output.message(
           `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,

@@ -100,7 +100,7 @@ export class SupervisedProgram implements Program, Participant {
   async run(lock: Lease): ReturnType<Program['run']> {
     const { client, supervisor } = this.#options;
     this.#isResigning = false;
-    this.result = await supervisor.run(client, lock, this.#options.runOptions());
+    this.result = await supervisor.run(client, lock, { ...this.#options.runOptions(), beginsChain: true });
     const { end } = this.result;
     this.#hasTimedOut = client.clock.now() >= this.#timeoutAtMs;
     // After a failed final save, the next run may follow in the same term.

@@ -56,6 +56,8 @@ export interface RunOptions {
   readonly timeLimitMs?: number | null;
   /** Environment variables for CMD, in addition to those for the lock and the connection settings. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** A service outlives the job that has started it, so it inherits none of that job's fencing tokens. */
+  readonly beginsChain?: boolean;
   /** CMD's stdin, instead of the wrapper's. */
   readonly input?: Uint8Array;
   readonly capture?: CaptureRequest;
@@ -208,8 +210,13 @@ export class Supervisor {
     reporter.lock = lock;
     this.#reporter = reporter;
     this.signals.setHandler((signal) => job.signal(signal));
+    const own = { lock: lock.name, token: lock.token, clusterId: client.outerTokens.clusterId };
     const ended = job.run({
-      variables: { ...jobVariables(this.#context, lock.name, lock.token), BRAMBLE_UNIT: null, ...variables },
+      variables: {
+        ...jobVariables(this.#context, own, options.beginsChain === true),
+        BRAMBLE_UNIT: null,
+        ...variables,
+      },
       ...(input === undefined ? {} : { input: Buffer.from(input).toString('base64') }),
       capture,
       stopSignal: options.stopSignal,

@@ -231,11 +231,20 @@ test.serial(
   },
 );
 
-test.serial('append --lock of another lock does not use the token in the environment', async (t) => {
+test.serial('append --lock of another lock than the enclosing one acquires that lock', async (t) => {
   await ok(t, ['log', 'create', 'other', '--guard', 'other']);
-  const offset = await ok(t, ['append', 'other', 'stored', '--lock', 'other'], {
-    environment: { BRAMBLE_LOCK: 'files', BRAMBLE_TOKEN: '999999' },
-  });
+  const offset = await ok(t, [
+    'lock',
+    'files',
+    '--',
+    process.execPath,
+    ENTRY,
+    'append',
+    'other',
+    'stored',
+    '--lock',
+    'other',
+  ]);
   t.is(offset.toString(), '0\n');
   // The same token is used, and refused, if the environment names this lock.
   const refused = await server().run(['append', 'other', 'refused', '--lock', 'other'], {

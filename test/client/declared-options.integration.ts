@@ -347,9 +347,9 @@ test.serial(
   },
 );
 
-/** These send no request, or clean up, which must work whatever the caller of a listener passes to them. */
+/** These are internal, send no request, or clean up, which must work whatever the caller of a listener passes to them. */
 const EXEMPT =
-  /^(Clock|Timer|Logger|RpcConnection\.calls)\.|\.(constructor|toJSON|tokenOf|onRenewed|close|deregister|stop|reconnect)$|^(RPC_close|codeRow|faultProblem|is\w+Fault|afterDoubt)$/;
+  /^(Clock|Timer|Logger|RpcConnection\.calls|Client\.outerTokens)\.|\.(constructor|toJSON|tokenOf|onRenewed|close|deregister|stop|reconnect)$|^(RPC_close|codeRow|faultProblem|is\w+Fault|afterDoubt)$/;
 
 test('every public call has a row', (t) => {
   const tested = [...Object.keys(WITH_OPTIONS), ...Object.keys(WITHOUT_OPTIONS), ...ENTRY_POINTS];

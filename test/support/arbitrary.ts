@@ -13,6 +13,7 @@ import type {
   LogMaintenance,
   Operation,
   OperationResult,
+  PlainWrite,
   Retention,
   SessionProfile,
   TransactionWrite,
@@ -74,13 +75,14 @@ export const COMMAND_TYPES = keysOf(COMMAND_TRAITS);
 type Fenceable = KeyOperation | LogMaintenance;
 const FENCEABLE = { 'kv-put': 0, 'kv-delete': 0, 'kv-cas': 0, 'keep-log': 0, 'delete-log': 0, 'trim-log': 0 };
 const FENCEABLE_TYPES = keysOf<Fenceable['type']>(FENCEABLE);
-const WRITE_TYPES = keysOf<WriteOperation['type']>({
+const PLAIN_WRITE_TYPES = keysOf<PlainWrite['type']>({
   ...FENCEABLE,
   append: 0,
   'create-log': 0,
   fenced: 0,
   batch: 0,
 });
+const WRITE_TYPES: readonly WriteOperation['type'][] = [...PLAIN_WRITE_TYPES, 'if-held'];
 const CHANGE_TYPES = keysOf<ClusterChange['type']>({
   'member-add': 0,
   'member-remove': 0,
@@ -212,6 +214,12 @@ function operationFields(prng: Prng, type: Operation['type']): EveryField<Operat
         type,
         fence: fence(prng),
         operation: operation(prng, prng.pick(FENCEABLE_TYPES)) as Fenceable,
+      };
+    case 'if-held':
+      return {
+        type,
+        tokens: list(prng, 3, () => fence(prng)),
+        operation: operation(prng, prng.pick(PLAIN_WRITE_TYPES)) as PlainWrite,
       };
     case 'administer':
       return { type, change: change(prng, prng.pick(CHANGE_TYPES)) };

@@ -25,6 +25,7 @@ import { knownOptions } from '../options/validate-names.ts';
 import { explainFullTable } from '../recipes/steps.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { isRefusal } from '../request/outcome.ts';
+import { OuterTokenError } from '../session/outer-token-error.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { makeRoom } from './abandoned-positions.ts';
 import type { BulkClient, BulkContext } from './context.ts';
@@ -258,7 +259,12 @@ class BulkWriter {
       this.#forgottenCount = this.#doubtCount;
       this.#writes.startOver();
     } else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
-    else if (this.#lock !== null && isRefusal(error, 'token-not-current')) await this.#lock.release();
+    else if (
+      this.#lock !== null &&
+      isRefusal(error, 'token-not-current') &&
+      !(error instanceof OuterTokenError)
+    )
+      await this.#lock.release();
     else if (!isRefusal(error, 'too-many-keys') || !(await makeRoom(this.#context.client)))
       throw explainFullTable(error, this.#context.action);
     return null;

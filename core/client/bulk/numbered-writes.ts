@@ -11,6 +11,7 @@ import type { TransactionWrite } from '../../state-machine/commands.ts';
 import { performTransaction } from '../data/transaction.ts';
 import type { FenceOptions } from '../options/types.ts';
 import { isRefusal } from '../request/outcome.ts';
+import { OuterTokenError } from '../session/outer-token-error.ts';
 import type { BulkContext } from './context.ts';
 
 export interface WriteNumber {
@@ -73,7 +74,8 @@ export class NumberedWrites {
       this.#close();
       return results;
     } catch (error) {
-      if (isRefusal(error, ...DECIDED_REASONS)) this.#close();
+      // An outer token may have been checked by a read, which says nothing about an earlier attempt.
+      if (isRefusal(error, ...DECIDED_REASONS) && !(error instanceof OuterTokenError)) this.#close();
       throw error;
     }
   }

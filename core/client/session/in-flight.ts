@@ -61,6 +61,7 @@ export function contentBytes(operation: Operation): number {
   switch (operation.type) {
     case 'once':
     case 'fenced':
+    case 'if-held':
       return contentBytes(operation.operation);
     case 'batch':
       return operation.writes.reduce((bytes, write) => bytes + writeBytes(write), 0);

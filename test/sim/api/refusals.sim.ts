@@ -54,6 +54,8 @@ const OPERATIONS: Readonly<Record<Operation['type'], boolean>> = {
   'kv-cas': true,
   batch: true,
   fenced: true,
+  // Only the commands send it. client/outer-tokens.test.ts has it.
+  'if-held': false,
   once: true,
   'new-client-id': true,
   administer: true,

@@ -5,6 +5,7 @@
 
 import type { Command, Effects, Fence, Grant, Holder, Operation } from '../../../state-machine/commands.ts';
 import type { LockIncident } from '../../../wire/client-messages.ts';
+import { fenceOf } from '../../../wire/traits.ts';
 import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
@@ -30,12 +31,6 @@ export interface IncidentsOptions {
   readonly replica: Pick<ReplicatedState, 'machine'>;
   readonly names: ClientNames;
   readonly clock: PauseAwareTime;
-}
-
-/** The fence of a write, or null if it has none. */
-function fenceOf(operation: Operation): Fence | null {
-  if (operation.type === 'once') return fenceOf(operation.operation);
-  return 'fence' in operation ? operation.fence : null;
 }
 
 export class Incidents {
@@ -82,12 +77,20 @@ export class Incidents {
       if (cause === 'expired') this.#add('lease-expired', lock, formerHolder);
     }
     if (!hasStaleToken || command.type !== 'request') return;
-    const fence = fenceOf(command.operation);
+    const fence = this.#staleOuterToken(command.operation) ?? fenceOf(command.operation);
     if (fence === null) return;
     const { lock, token } = fence;
     // If the former holder is unknown, it is most likely the writer.
     const writer = { session: command.session, owner: 0, token };
     this.#add('write-refused', lock, this.#formerHolders.get(token) ?? this.#clientInfo(writer));
+  }
+
+  #staleOuterToken(operation: Operation): Fence | undefined {
+    if (operation.type === 'once') return this.#staleOuterToken(operation.operation);
+    const { machine } = this.#options.replica;
+    return operation.type === 'if-held'
+      ? operation.tokens.find(({ lock, token }) => machine.grant(token)?.lock !== lock)
+      : undefined;
   }
 
   #clientInfo({ session, owner, token }: Pick<Grant, 'session' | 'owner' | 'token'>): IncidentClient {

@@ -5,6 +5,7 @@ import { COURSEWORK_TTL_MS, DIGEST_BYTES, TTL_MIN_MS } from '../../../base/limit
 import type { Operation, TransactionWrite, WriteOperation } from '../../../state-machine/commands.ts';
 import { OPERATION } from '../../../wire/operation-codec.ts';
 import type { Crypto } from '../../../wire/seal.ts';
+import { isPlainWrite } from '../../../wire/traits.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 
 type Once = Extract<Operation, { type: 'once' }>;
@@ -29,8 +30,7 @@ export function completeOperation(
       digest: digestOf(operation, context),
       operation: completeWrite(operation.operation),
     };
-  if (operation.type === 'keep-log' || operation.type === 'fenced' || operation.type === 'batch')
-    return completeWrite(operation);
+  if (operation.type === 'if-held' || isPlainWrite(operation)) return completeWrite(operation);
   if (operation.type !== 'acquire') return operation;
   const ttlMsMin =
     context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
@@ -38,7 +38,8 @@ export function completeOperation(
 }
 
 function completeWrite<Write extends WriteOperation>(write: Write): Write {
-  if (write.type === 'fenced') return { ...write, operation: completeWrite(write.operation) };
+  if (write.type === 'fenced' || write.type === 'if-held')
+    return { ...write, operation: completeWrite(write.operation) };
   if (write.type === 'batch') return { ...write, writes: write.writes.map(completeStep) };
   return write.type === 'keep-log' ? { ...write, keepsAges: true } : write;
 }
@@ -48,11 +49,12 @@ function completeStep(step: TransactionWrite): TransactionWrite {
 }
 
 /**
- * Two requests are equal if their digests are. The digest excludes the fencing token, so that the next holder of a lock
+ * Two requests are equal if their digests are. The digest excludes the fencing tokens, so that the next holder of a lock
  * can retry its predecessor's write. A write of ephemeral keys is the exception: they are deleted with the grant, so
  * the cached result would report keys that no longer exist.
  */
-function digestOf({ operation }: Once, { crypto }: CompletionContext): string {
+function digestOf(once: Once, { crypto }: CompletionContext): string {
+  const operation = once.operation.type === 'if-held' ? once.operation.operation : once.operation;
   const digest = (write: WriteOperation): string => {
     const writer = new Writer();
     OPERATION.write(writer, write);
