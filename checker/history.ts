@@ -157,8 +157,8 @@ export class HistoryReader {
     try {
       json = parseJson(text);
     } catch (error) {
-      if (error instanceof JsonShapeError) throw this.#lineError(error.message);
       if (text.trimStart().startsWith('[')) throw this.#lineError(ARRAY_HINT);
+      if (error instanceof JsonShapeError) throw this.#lineError(error.message);
       throw this.#lineError(`is not JSON: ${truncate(text)}`);
     }
     if (Array.isArray(json)) throw this.#lineError(ARRAY_HINT);

@@ -6,6 +6,7 @@
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { JsonShapeError, parseJson } from '../core/base/json.ts';
 import { CHECK_TIMEOUT_MS, HISTORY_LINE_CHARACTERS_MAX } from '../core/base/limits.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import type { Context } from '../host/parsing/command.ts';
@@ -27,6 +28,7 @@ const EXIT_CODES = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unkno
 
 /** How long the check runs before it yields to the event loop, for Ctrl-C and the progress line. */
 const YIELD_INTERVAL_MS = 50;
+const CHUNK_BYTES = 1_048_576;
 
 export async function check(context: Context): Promise<number> {
   const { positionals, folder, output, settings } = context;
@@ -59,7 +61,7 @@ export async function check(context: Context): Promise<number> {
 async function readFile(context: Context, name: string): Promise<History> {
   const reader = new HistoryReader();
   const path = fromFolder(context.folder, name);
-  const stream = name === '-' ? context.stdin() : createReadStream(path, { highWaterMark: 1_048_576 });
+  const stream = name === '-' ? context.stdin() : createReadStream(path, { highWaterMark: CHUNK_BYTES });
   try {
     await readLines(stream as AsyncIterable<Buffer>, reader);
   } catch (error) {
@@ -82,13 +84,20 @@ async function readLines(stream: AsyncIterable<Buffer>, reader: HistoryReader): 
   // TextDecoder strips the byte order mark that Windows editors add.
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let partialLine = '';
+  /** The first character of that line which is not blank. */
+  let start = '';
   let lines = 0;
   for await (const part of stream) {
     const text = decoder.decode(part, { stream: true });
-    const completeLines = (partialLine + text).split('\n');
+    const completeLines = text.split('\n');
+    completeLines[0] = partialLine + completeLines[0];
     partialLine = completeLines.pop() as string;
     lines += completeLines.length;
     for (const line of completeLines) if (!reader.add(line)) return;
+    if (completeLines.length > 0 || start === '')
+      start = (completeLines.length > 0 ? partialLine : text).trimStart().slice(0, 1);
+    // A long line that is no object need not be read to its end.
+    if (start !== '' && start !== '{' && partialLine.length > CHUNK_BYTES) reader.add(partialLine);
     if (partialLine.length > HISTORY_LINE_CHARACTERS_MAX) {
       throw new HistoryError(
         lines + 1,
@@ -98,8 +107,9 @@ async function readLines(stream: AsyncIterable<Buffer>, reader: HistoryReader): 
   }
   if (partialLine === '') return;
   try {
-    JSON.parse(partialLine);
-  } catch {
+    parseJson(partialLine);
+  } catch (error) {
+    if (error instanceof JsonShapeError) return void reader.add(partialLine);
     // This history records its in-flight operations, so it is consistent without the partial last line.
     if (reader.recordsInFlight) return;
     throw new HistoryError(

@@ -1,11 +1,11 @@
 /** `bramble failover rescue`: checks that the service can run nowhere else, installs its newest files, and orders the rescue. */
 
 import { readFile } from 'node:fs/promises';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isOutage, outlastOutage } from '../core/client/request/retry.ts';
 import type { Client } from '../core/index.ts';
 import { withClient } from '../host/connection/client.ts';
+import { readShortLines } from '../host/io/lines.ts';
 import { notice, print } from '../host/io/report.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { CommandError, EXIT } from '../host/process/exit.ts';
@@ -124,10 +124,8 @@ async function requireAlone(client: Client, service: Description): Promise<void>
 
 async function ask({ output, stdin }: Context): Promise<boolean> {
   output.message('Rescue the service on this node? [y/N]');
-  const lines = createInterface({ input: stdin() });
-  const { value = '' } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  return /^y(es)?$/i.test(value.trim());
+  for await (const line of readShortLines(stdin())) return /^y(es)?$/i.test(line);
+  return false;
 }
 
 /** The unit is down meanwhile, so that it cannot take the folder over if a majority returns. */

@@ -1,10 +1,14 @@
 /** The hidden commands that the playbooks and the package's scripts run on a node. */
 
 import { existsSync } from 'node:fs';
+import { parseJson } from '../../core/base/json.ts';
+import { USER_FILE_BYTES_MAX } from '../../core/base/limits.ts';
+import { decodeText } from '../../core/base/text.ts';
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { readInput } from '../../host/io/input.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
-import { badConfiguration, EXIT } from '../../host/process/exit.ts';
+import { badConfiguration, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import type { Facts } from '../../service-manager/status/facts.ts';
 import type { Declaration } from '../../service-manager/units/apply.ts';
 
@@ -20,7 +24,16 @@ export const parseDeclaration = (text: string): Declaration =>
 
 async function readDeclaration(context: Context): Promise<Declaration> {
   await requireRoot(context);
-  return parseDeclaration(await (await import('node:stream/consumers')).text(context.stdin()));
+  const bytes = await readInput(context, USER_FILE_BYTES_MAX);
+  try {
+    if (bytes.length > USER_FILE_BYTES_MAX) throw new Error('it is larger than 16 MiB');
+    const text = decodeText(bytes);
+    // This checks the limits, and its errors quote no password.
+    parseJson(text, () => {});
+    return parseDeclaration(text);
+  } catch (error) {
+    throw wrongUsage(`Cannot read the declaration on stdin: ${(error as Error).message}`);
+  }
 }
 
 const UNIT_FACTS: Command = {

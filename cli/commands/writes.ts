@@ -1,7 +1,8 @@
 /** `bramble write`. */
 
-import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
-import { decodeText } from '../../core/base/text.ts';
+import { excerpt, quoteExcerpt } from '../../core/base/excerpt.ts';
+import { BATCH_RECORDS_MAX, RECORD_BYTES_MAX } from '../../core/base/limits.ts';
+import { decodeText, linesOf } from '../../core/base/text.ts';
 import { type Field, fieldsOf, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import type { Write } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
@@ -25,15 +26,16 @@ export function parseWrites(bytes: Uint8Array): Write[] {
   if (bytes.length > WRITE_LINES_BYTES_MAX)
     throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
   const writes: Write[] = [];
-  let location = '';
+  let number = 0;
   try {
-    for (const [index, line] of decodeText(bytes)
-      .split(/\r\n?|\n/)
-      .entries()) {
-      location = `, line ${index + 1}`;
-      if (line.trim() !== '') writes.push(parseWrite(line.trim()));
+    for (const line of linesOf(decodeText(bytes))) {
+      number += 1;
+      if (line.trim() === '') continue;
+      if (writes.push(parseWrite(line.trim())) > BATCH_RECORDS_MAX)
+        throw new Error(`a transaction has at most ${BATCH_RECORDS_MAX} writes`);
     }
   } catch (error) {
+    const location = number === 0 ? '' : `, line ${number}`;
     throw wrongUsage(`bramble write: stdin${location}: ${(error as Error).message}`);
   }
   return writes;
@@ -46,14 +48,12 @@ function parseWrite(line: string): Write {
   const [verb] = verbs;
   if (verb === undefined || verbs.length > 1)
     throw new Error(
-      `an operation needs exactly one of ${VERB_NAMES.join(', ')}, but this has ${JSON.stringify(names)}`,
+      `an operation needs exactly one of ${VERB_NAMES.join(', ')}, but this has ${JSON.stringify(names.slice(0, 10).map(excerpt))}`,
     );
   const validFields: readonly string[] = fieldsOf(verb);
   const unknownField = names.find((name) => name !== verb && !validFields.includes(name));
   if (unknownField !== undefined)
-    throw new Error(
-      `unknown field ${JSON.stringify(unknownField)}; "${verb}" takes ${validFields.join(', ')}`,
-    );
+    throw new Error(`unknown field ${quoteExcerpt(unknownField)}; "${verb}" takes ${validFields.join(', ')}`);
   for (const name of ['bound', 'keepLifetime'])
     if (name in write && typeof Reflect.get(write, name) !== 'boolean')
       throw new Error(`"${name}" must be true or false`);

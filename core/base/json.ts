@@ -1,15 +1,19 @@
 /**
- * Parses JSON from users. Unlike JSON.parse, it notices a repeated field and limits nesting, and its errors never
- * quote the text, which may contain a secret.
+ * Parses JSON from users. Unlike JSON.parse, it notices a repeated field and limits its use of memory, and its errors
+ * never quote the text, which may contain a secret.
  */
 
+import { excerpt } from './excerpt.ts';
 import { JSON_DEPTH_MAX } from './limits.ts';
+
+/** A parsed value takes up to a hundred times its size in the text. This many are enough for 25,000 API tokens. */
+export const JSON_VALUES_MAX = 200_000;
 
 /** The tokens of valid JSON that matter here: the start of a string, braces and brackets. */
 const TOKEN_PATTERN = /["{}[\]]/g;
 const COLON = /\s*:/y;
 
-/** The text is JSON, but has a repeated field or is nested too deeply. */
+/** The text has a repeated field, is nested too deeply or has too many values. */
 export class JsonShapeError extends SyntaxError {
   /** The position in the text. */
   readonly index: number;
@@ -18,6 +22,8 @@ export class JsonShapeError extends SyntaxError {
     this.index = index;
   }
 }
+
+export class TooManyValuesError extends JsonShapeError {}
 
 export interface JsonField {
   /** The name as it is written, with its quotes. */
@@ -31,9 +37,14 @@ export interface JsonField {
 /**
  * With `onRepeat`, the last value of a repeated field counts.
  *
- * @throws SyntaxError if `text` is not JSON, is nested too deeply, or without `onRepeat` has a field twice
+ * @throws SyntaxError if `text` is not JSON, is nested too deeply, has too many values, or without `onRepeat` has a field twice
  */
-export function parseJson(text: string, onRepeat?: (error: JsonShapeError) => void): unknown {
+export function parseJson(
+  text: string,
+  onRepeat?: (error: JsonShapeError) => void,
+  valuesMax = JSON_VALUES_MAX,
+): unknown {
+  checkSize(text, valuesMax);
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -43,13 +54,23 @@ export function parseJson(text: string, onRepeat?: (error: JsonShapeError) => vo
   forEachField(text, ({ literal, index }, earlierNames) => {
     const name = JSON.parse(literal) as string;
     if (earlierNames.has(name)) {
-      const error = new JsonShapeError(`the field ${JSON.stringify(name)} is given twice`, index);
+      const error = new JsonShapeError(`the field ${JSON.stringify(excerpt(name))} is given twice`, index);
       if (onRepeat === undefined) throw error;
       onRepeat(error);
     }
     earlierNames.add(name);
   });
   return value;
+}
+
+/** Counts the marks that begin a value in an array or an object, before anything is parsed. */
+function checkSize(text: string, valuesMax: number): void {
+  for (let at = 0, values = 0; at < text.length; at++) {
+    const character = text[at];
+    if (character === '"') at = endOfString(text, at) - 1;
+    else if ((character === '{' || character === '[' || character === ',') && ++values > valuesMax)
+      throw new TooManyValuesError(`the JSON has more than ${valuesMax} values`, at);
+  }
 }
 
 /** Visits the fields of all objects in valid JSON. Each object has one set, which `visit` may fill. */
@@ -76,7 +97,7 @@ export function forEachField(text: string, visit: (field: JsonField, names: Set<
 /** The position after the closing quote of the string that begins at `start`. */
 function endOfString(text: string, start: number): number {
   let at = start + 1;
-  while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
   return at + 1;
 }
 

@@ -14,3 +14,13 @@ export function decodeText(bytes: Uint8Array): string {
     throw new Error('not valid UTF-8; save it as UTF-8');
   }
 }
+
+/** Yields the lines of `text`, with any line ending. An array of millions of blank lines would not fit in memory. */
+export function* linesOf(text: string): Generator<string, void, undefined> {
+  let start = 0;
+  for (const { 0: ending, index } of text.matchAll(/\r\n?|\n/g)) {
+    yield text.slice(start, index);
+    start = index + ending.length;
+  }
+  yield text.slice(start);
+}

@@ -15,7 +15,7 @@ export class KeyFileError extends Error {
 }
 
 /** A key file has about 200 bytes. A file above this size cannot be one, and is not read. */
-const KEY_FILE_BYTES_MAX = 4_096;
+export const KEY_FILE_BYTES_MAX = 4_096;
 
 /** Writes a new file of mode 0600. Throws KeyFileError if the file exists or cannot be written. */
 export async function writeKeyFile(path: string, key: Key): Promise<void> {

@@ -9,7 +9,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { forEachField, JsonShapeError, parseJson } from '../base/json.ts';
 import { USER_FILE_BYTES_MAX } from '../base/limits.ts';
-import { decodeText } from '../base/text.ts';
+import { decodeText, linesOf } from '../base/text.ts';
 
 export type Warn = (warning: string) => void;
 
@@ -42,7 +42,7 @@ export function readUserText(path: string): string {
 export function readUserJson(path: string, warn?: Warn, bytes: Uint8Array = readUserBytes(path)): unknown {
   const text = decodeText(bytes);
   const located = ({ index, message }: JsonShapeError): string =>
-    `line ${text.slice(0, index).split(/\r\n?|\n/).length}: ${message}`;
+    `line ${linesOf(text.slice(0, index)).reduce((count) => count + 1, 0)}: ${message}`;
   let repeats = 0;
   const onRepeat = (error: JsonShapeError): void => {
     if (++repeats <= REPEAT_WARNINGS_MAX) warn?.(`${path}: ${located(error)}, and only the last one counts`);

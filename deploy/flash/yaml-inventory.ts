@@ -12,6 +12,9 @@ import { type Host, unknownHostError, VARIABLES, type Variables, type Warn } fro
 
 export const INSTALL_ANSIBLE = 'install Ansible (the package ansible-core; on Windows, in WSL)';
 
+/** The parser needs about 300 times the size of its source in memory. */
+const SOURCE_CHARACTERS_MAX = 262_144;
+
 interface Group {
   readonly parents: Set<string>;
   vars: Variables;
@@ -95,6 +98,8 @@ function parseYaml(source: string, label: string, warn: Warn): Variables {
   if (source.startsWith('$ANSIBLE_VAULT')) {
     throw new Error(`${label} is encrypted with Ansible Vault: ${INSTALL_ANSIBLE}`);
   }
+  if (source.length > SOURCE_CHARACTERS_MAX)
+    throw new Error(`${label} is larger than 256 KiB: ${INSTALL_ANSIBLE}`);
   const lineCounter = new LineCounter();
   const options = { version: '1.1', merge: true, customTags: ansibleTags, lineCounter } as const;
   const document = parseDocument(source.replace(/\r\n?/g, '\n'), options);

@@ -2,7 +2,7 @@
 
 import { CODES } from 'bramble';
 import type * as z from 'zod';
-import { parseJson } from '../../core/base/json.ts';
+import { parseJson, TooManyValuesError } from '../../core/base/json.ts';
 import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
 import { badRequest, refused } from '../http/problem.ts';
 import { validate } from '../http/validation.ts';
@@ -11,32 +11,18 @@ import { checkCharset } from './headers.ts';
 import type { RouteSpec } from './route-spec.ts';
 
 const OPTIONS_BYTES_MAX = 262_144;
-/** More than any request needs. A parsed value takes up to a hundred times its size in the body. */
+/** More than any request needs. */
 const VALUES_MAX = 65_536;
-
-const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{');
-
-/** Counts the marks that begin a value in an array or an object, without parsing any. */
-function hasTooManyValues(body: Uint8Array): boolean {
-  let count = 0;
-  for (let at = 0, isInString = false; at < body.length && count <= VALUES_MAX; at++) {
-    const byte = body[at];
-    if (byte === QUOTE) isInString = !isInString;
-    else if (isInString && byte === BACKSLASH) at++;
-    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) count++;
-  }
-  return count > VALUES_MAX;
-}
 
 export function parseJsonBody({ request, body }: Call): unknown {
   checkCharset(request.headers, body);
-  if (hasTooManyValues(body)) {
-    const limits = `${VALUES_MAX} JSON values; a transaction, for example, has at most ${BATCH_WRITES_MAX} writes`;
-    throw refused(CODES.badRequest, 'bad-size', `The body has more than ${limits}`, 400);
-  }
   try {
-    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body));
+    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body), undefined, VALUES_MAX);
   } catch (error) {
+    if (error instanceof TooManyValuesError) {
+      const limits = `${VALUES_MAX} JSON values; a transaction, for example, has at most ${BATCH_WRITES_MAX} writes`;
+      throw refused(CODES.badRequest, 'bad-size', `The body has more than ${limits}`, 400);
+    }
     throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
   }
 }

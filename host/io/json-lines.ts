@@ -3,6 +3,7 @@
  * Blank lines and whitespace around a line are ignored. Memory is bounded by the longest line.
  */
 
+import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { parseJson } from '../../core/base/json.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { decodeText } from '../../core/base/text.ts';
@@ -59,7 +60,7 @@ function parseFields(line: string, fields: readonly string[]): Record<string, un
   const object = parseObjectLine(line);
   const unknownField = Object.keys(object).find((name) => !fields.includes(name));
   if (unknownField === undefined) return object;
-  throw new Error(`unknown field ${JSON.stringify(unknownField)}; valid fields are ${fields.join(', ')}`);
+  throw new Error(`unknown field ${quoteExcerpt(unknownField)}; valid fields are ${fields.join(', ')}`);
 }
 
 function decodeLine(rawLine: string): string {

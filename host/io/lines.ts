@@ -3,6 +3,7 @@
 import { wrongUsage } from '../process/exit.ts';
 
 const NEWLINE = 0x0a;
+const SHORT_LINE_BYTES_MAX = 65_536;
 
 /** A stream without an encoding, or another source of Buffers. */
 export type ByteInput = AsyncIterable<Buffer | string>;
@@ -56,4 +57,11 @@ export async function* readChunks(
   } catch (error) {
     throw wrongUsage(`Cannot read ${source}: ${(error as Error).message}`);
   }
+}
+
+/** Yields the lines of a dialogue, such as the response to a prompt, without surrounding whitespace. Throws at a long one. */
+export async function* readShortLines(stream: ByteInput): AsyncGenerator<string, void, undefined> {
+  const decoder = new TextDecoder();
+  for await (const lines of splitLines(stream, SHORT_LINE_BYTES_MAX))
+    for (const { item } of lines) yield decoder.decode(item).trim();
 }

@@ -20,6 +20,11 @@ import { DURATION_FORM, parseDuration } from './durations.ts';
 import { CLIENT_FLAGS } from './flags.ts';
 import { environmentName, Settings, type Source, type Value } from './settings.ts';
 
+/** No flag has a longer name. */
+const KEY_CHARACTERS_MAX = 64;
+/** More than any list needs, and few enough to split. */
+const LIST_CHARACTERS_MAX = 1_048_576;
+
 export function variableName({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
   return variable ?? environmentName(name);
 }
@@ -47,6 +52,7 @@ function parseValue(flag: Flag, text: string): { readonly value: Value } | { rea
       return isInteger ? { value } : { problem: 'must be a non-negative integer' };
     }
     case 'list': {
+      if (text.length > LIST_CHARACTERS_MAX) return { problem: 'must be at most 1 MiB long' };
       const items = text.split(',').map((item) => item.trim());
       if (items.some((item) => item === ''))
         return { problem: 'must have a value on both sides of each comma' };
@@ -189,12 +195,12 @@ function readConfiguration(input: SettingsInput, path: string, allowed: readonly
   for (const [key, value] of Object.entries(json)) {
     const flag = flagsByKey.get(key);
     if (flag === undefined) {
-      const suggestion = closestMatch(key, [...flagsByKey.keys()]);
+      const suggestion = closestMatch(key.slice(0, KEY_CHARACTERS_MAX), [...flagsByKey.keys()]);
       const hint =
         suggestion === null
           ? `valid keys are ${[...flagsByKey.keys()].join(', ')}`
           : `did you mean "${suggestion}"?`;
-      throw badConfiguration(`The configuration ${path} has an unknown key "${key}"; ${hint}`);
+      throw badConfiguration(`The configuration ${path} has an unknown key ${quoteExcerpt(key)}; ${hint}`);
     }
     const parsed = parseJsonValue(flag, value);
     if ('problem' in parsed) {

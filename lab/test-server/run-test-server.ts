@@ -7,8 +7,8 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import { createInterface } from 'node:readline';
 import { excerpt } from '../../core/base/excerpt.ts';
+import { readShortLines } from '../../host/io/lines.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { stopSignal, untilAborted } from '../../host/process/stop-signal.ts';
@@ -48,8 +48,8 @@ export async function runTestServer(context: Context): Promise<number> {
 }
 
 async function serveRequests(context: Context, server: IsolableServer): Promise<void> {
-  for await (const line of createInterface({ input: context.stdin() })) {
-    if (line.trim() === '') continue;
+  for await (const line of readShortLines(context.stdin())) {
+    if (line === '') continue;
     const response = await execute(line, server).then(
       () => ({ ok: true }),
       (error: Error) => ({ ok: false, error: error.message }),

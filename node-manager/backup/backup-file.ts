@@ -24,6 +24,7 @@ import { buffer as readAll } from 'node:stream/consumers';
 import { StreamReader } from '../../core/base/byte-streams.ts';
 import { Reader, Writer } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
+import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import type { TimedRecord } from '../../core/base/record-page.ts';
 import type { Steps } from '../../core/base/steps.ts';
 import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
@@ -227,13 +228,13 @@ export class BackupReader {
   }
 
   /** Returns the bytes of the next block. An empty block marks the end of the file. */
-  async block(): Promise<Uint8Array> {
-    return (await this.record()).data;
+  async block(bytesMax?: number): Promise<Uint8Array> {
+    return (await this.record(bytesMax)).data;
   }
 
   /** Returns the next block with its time. */
-  async record(): Promise<TimedRecord> {
-    const { size, hasTime } = await this.#readHead();
+  async record(bytesMax = RECORD_BYTES_MAX): Promise<TimedRecord> {
+    const { size, hasTime } = await this.#readHead(bytesMax);
     const bytes = await this.#readExactly(hasTime ? TIME_BYTES + size : size);
     await this.#verify(crc32c(bytes));
     if (!hasTime) return { data: bytes, timeMs: undefined };
@@ -243,7 +244,7 @@ export class BackupReader {
 
   /** Decodes the next block while it is read, since the state does not fit in memory beside its encoding. */
   async decodeBlock<T>(decode: (input: StreamReader) => Steps<T>): Promise<T> {
-    const { size, hasTime } = await this.#readHead();
+    const { size, hasTime } = await this.#readHead(BLOCK_BYTES_MAX);
     if (hasTime) throw this.#corruptionError('a block length is corrupt');
     const input = new StreamReader(size);
     const steps = decode(input);
@@ -267,10 +268,10 @@ export class BackupReader {
     throw new CommandError(`Cannot decode the state: ${problem ?? 'it is empty'}`, EXIT.refused);
   }
 
-  async #readHead(): Promise<{ readonly size: number; readonly hasTime: boolean }> {
+  async #readHead(bytesMax: number): Promise<{ readonly size: number; readonly hasTime: boolean }> {
     const head = new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32();
     const size = head % HAS_TIME;
-    if (size > BLOCK_BYTES_MAX) throw this.#corruptionError('a block length is corrupt');
+    if (size > bytesMax) throw this.#corruptionError('a block length is corrupt');
     return { size, hasTime: head >= HAS_TIME };
   }
 

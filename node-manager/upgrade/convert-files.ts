@@ -15,7 +15,9 @@ import { isUtf8 } from 'node:buffer';
 import { existsSync, lchownSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import process from 'node:process';
+import { parseJson } from '../../core/base/json.ts';
 import { type Access, createFile, createFolder, replaceFile } from '../../core/node/durable-files.ts';
+import { KEY_FILE_BYTES_MAX } from '../../core/node/keys-file.ts';
 import { readUserBytes } from '../../core/node/user-file.ts';
 import { parseKeyFile } from '../../core/wire/keys.ts';
 import type { InstalledUnit } from './installed-units.ts';
@@ -32,7 +34,7 @@ type Setting = readonly [name: string, value: unknown];
 
 function fieldsOf(text: string): Setting[] {
   try {
-    return Object.entries(JSON.parse(text));
+    return text.trimStart().startsWith('{') ? Object.entries(parseJson(text, () => {}) as object) : [];
   } catch {
     return [];
   }
@@ -40,7 +42,8 @@ function fieldsOf(text: string): Setting[] {
 
 /** Whether this is a key file, a certificate or a file of API tokens. */
 function mayHaveInvalidBytes(text: string): boolean {
-  if (typeof parseKeyFile(text) !== 'string' || /^-----BEGIN /m.test(text)) return true;
+  const isKey = text.length <= KEY_FILE_BYTES_MAX && typeof parseKeyFile(text) !== 'string';
+  if (isKey || /^-----BEGIN /m.test(text)) return true;
   return fieldsOf(text).some(([, entry]) => typeof Object(entry).token === 'string');
 }
 

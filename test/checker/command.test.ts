@@ -120,3 +120,10 @@ test('check: --html writes the page', async (t) => {
   const { folder } = await check(t, text(stale), '--html', 'page.html');
   t.regex(await readFile(join(folder, 'page.html'), 'utf8'), /<svg/);
 });
+
+test('check: refuses a long line that is no object before its end, and reads a long operation', async (t) => {
+  const long = 'x'.repeat(3 * 1_048_576);
+  t.regex((await check(t, long)).stderr, /line 1: is not JSON: x/);
+  const puts = [line(1, ['put', 'x', long], [0, 1]), line(1, ['put', 'x', long], [2, 3])];
+  t.is((await check(t, ` ${text(puts)}`)).exit, 0);
+});

@@ -250,3 +250,9 @@ test('checkAddress: refuses an unusable address or router, and warns about serve
     /bramble_router is not set.*\nbramble_name_servers is not/,
   );
 });
+
+test('readNode: refuses a large file before it parses that', (t) => {
+  t.throws(() => readNode('- a\n'.repeat(70_000), 'pi1'), {
+    message: /larger than 256 KiB: install Ansible/,
+  });
+});

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { JSON_VALUES_MAX } from '#core/base/json.ts';
 import { JSON_DEPTH_MAX, USER_FILE_BYTES_MAX } from '#core/base/limits.ts';
 import { readKeyFile } from '#core/node/keys-file.ts';
 import { readUserJson, withJsonField } from '#core/node/user-file.ts';
@@ -60,9 +61,11 @@ test('an error names the cause, and quotes nothing of the file', (t) => {
     ['{\n// secret\n}', /^invalid JSON: [^"]*line 2 column 1\)$/],
     ['\n', 'it is empty, but must contain JSON'],
     ['['.repeat(1e5) + ']'.repeat(1e5), `line 1: the JSON is nested more than ${JSON_DEPTH_MAX} levels deep`],
+    [`\n[${'{},'.repeat(JSON_VALUES_MAX)}`, `line 2: the JSON has more than ${JSON_VALUES_MAX} values`],
     [Buffer.alloc(USER_FILE_BYTES_MAX + 1, ' '), 'it is larger than 16 MiB'],
   ] as const)
     t.throws(() => readUserJson(saved(t, content)), { message });
+  t.notThrows(() => readUserJson(saved(t, JSON.stringify(Array(JSON_VALUES_MAX).fill('[,"{')))));
   t.notThrows(() => readUserJson(saved(t, '['.repeat(JSON_DEPTH_MAX) + ']'.repeat(JSON_DEPTH_MAX))));
 });
 

@@ -34,9 +34,9 @@ async function job(server: Server, words: string, environment: Environment = {})
   return {
     variables: Object.fromEntries(pairs.map(([, name, value]) => [name, value])) as Environment,
     end() {
- holder.kill('SIGTERM');
- return holder.ended;
-},
+      holder.kill('SIGTERM');
+      return holder.ended;
+    },
   };
 }
 
@@ -52,78 +52,88 @@ async function expect(
 }
 
 for (const version of ['6', '7'])
-  test.serial(`version ${version}: a former holder changes nothing, whereas the current one does`, async (t) => {
-    const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: version } });
-    const client = await connectTo(t, server);
-    await client.logs.create('ledger', { guard: 'books' });
-    await client.logs.create('jobs');
-    await client.append('jobs', 'fails');
-    await client.jobs.once('invoices', { everyMonths: 1 }, () => {});
-    await client.queues.work('jobs', 'q', () => Promise.reject(new Error()), { attempts: 1, follow: false, onFailure() {} });
-    const former = await client.leases.acquire('nightly', { ttlMs: 600_000 });
-    await client.leases.release(former.lease);
-    const current = await client.leases.acquire('nightly', { ttlMs: 600_000 });
-    await client.leases.acquire('victim', { ttlMs: 600_000 });
-    const as = ({ token }: typeof current) => ({
-      ...server.environment,
-      BRAMBLE_LOCK: 'nightly',
-      BRAMBLE_TOKEN: `${token}`,
-    });
-    const lines = [
-      ...[
-        'append ledger x',
-        'append ledger --lines',
-        'kv put key x',
-        'kv import',
-        'log create new',
-        'log delete ledger',
-      ].map((line) => `${line} --lock books`),
-      'once delete invoices',
-      'work drop jobs --all --name q',
-      'work delete jobs --name q',
-      'lock release victim --force',
-    ];
-    const state = async () => [
-      (await client.kv.snapshot('')).entries,
-      (await client.logs.list()).map(({ name, count }) => [name, count]),
-    ];
-    const before = await state();
-    for (const line of [
-      ...lines,
-      'work retry jobs --all --name q',
-      'move wiki',
-      'folder restore wiki last-save',
-    ])
-      await expect(t, 4, line, as(former));
-    t.deepEqual(await state(), before);
-    await expect(t, 0, `kv put key again --token ${current.token}`, as(former));
-    for (const line of lines) await expect(t, 0, line, as(current));
-  });
+  test.serial(
+    `version ${version}: a former holder changes nothing, whereas the current one does`,
+    async (t) => {
+      const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: version } });
+      const client = await connectTo(t, server);
+      await client.logs.create('ledger', { guard: 'books' });
+      await client.logs.create('jobs');
+      await client.append('jobs', 'fails');
+      await client.jobs.once('invoices', { everyMonths: 1 }, () => {});
+      await client.queues.work('jobs', 'q', () => Promise.reject(new Error()), {
+        attempts: 1,
+        follow: false,
+        onFailure() {},
+      });
+      const former = await client.leases.acquire('nightly', { ttlMs: 600_000 });
+      await client.leases.release(former.lease);
+      const current = await client.leases.acquire('nightly', { ttlMs: 600_000 });
+      await client.leases.acquire('victim', { ttlMs: 600_000 });
+      const as = ({ token }: typeof current) => ({
+        ...server.environment,
+        BRAMBLE_LOCK: 'nightly',
+        BRAMBLE_TOKEN: `${token}`,
+      });
+      const lines = [
+        ...[
+          'append ledger x',
+          'append ledger --lines',
+          'kv put key x',
+          'kv import',
+          'log create new',
+          'log delete ledger',
+        ].map((line) => `${line} --lock books`),
+        'once delete invoices',
+        'work drop jobs --all --name q',
+        'work delete jobs --name q',
+        'lock release victim --force',
+      ];
+      const state = async () => [
+        (await client.kv.snapshot('')).entries,
+        (await client.logs.list()).map(({ name, count }) => [name, count]),
+      ];
+      const before = await state();
+      for (const line of [
+        ...lines,
+        'work retry jobs --all --name q',
+        'move wiki',
+        'folder restore wiki last-save',
+      ])
+        await expect(t, 4, line, as(former));
+      t.deepEqual(await state(), before);
+      await expect(t, 0, `kv put key again --token ${current.token}`, as(former));
+      for (const line of lines) await expect(t, 0, line, as(current));
+    },
+  );
 
-test.serial('the chain passes through nested locks, and ends at elect, at the same lock, and when it is unset', async (t) => {
-  const server = await startServer(t);
-  const outer = await job(server, 'lock outer');
-  const [inner, service] = await Promise.all([
-    job(server, 'lock inner', outer.variables),
-    job(server, 'elect wiki', outer.variables),
-  ]);
-  await expect(t, 0, 'kv put key x', inner.variables);
-  await outer.end();
-  await expect(t, 4, 'kv put key x', inner.variables);
-  await expect(t, 0, 'kv put key x', service.variables);
-  await expect(t, 0, 'kv put key x --lock other', {
-    ...inner.variables,
-    BRAMBLE_LOCK: '',
-    BRAMBLE_TOKEN: '',
-  });
-  const [again, once] = await Promise.all([
-    job(server, 'lock outer', inner.variables),
-    server.run(['once', 'nested', '--every', '1d', '--', 'true'], { environment: inner.variables }),
-  ]);
-  await expect(t, 0, 'kv put key x', again.variables);
-  t.is(once.code, 4);
-  t.regex(once.stderr, /^BRAMBLE_TOKEN .* Unset/m);
-});
+test.serial(
+  'the chain passes through nested locks, and ends at elect, at the same lock, and when it is unset',
+  async (t) => {
+    const server = await startServer(t);
+    const outer = await job(server, 'lock outer');
+    const [inner, service] = await Promise.all([
+      job(server, 'lock inner', outer.variables),
+      job(server, 'elect wiki', outer.variables),
+    ]);
+    await expect(t, 0, 'kv put key x', inner.variables);
+    await outer.end();
+    await expect(t, 4, 'kv put key x', inner.variables);
+    await expect(t, 0, 'kv put key x', service.variables);
+    await expect(t, 0, 'kv put key x --lock other', {
+      ...inner.variables,
+      BRAMBLE_LOCK: '',
+      BRAMBLE_TOKEN: '',
+    });
+    const [again, once] = await Promise.all([
+      job(server, 'lock outer', inner.variables),
+      server.run(['once', 'nested', '--every', '1d', '--', 'true'], { environment: inner.variables }),
+    ]);
+    await expect(t, 0, 'kv put key x', again.variables);
+    t.is(once.code, 4);
+    t.regex(once.stderr, /^BRAMBLE_TOKEN .* Unset/m);
+  },
+);
 
 test.serial('a token is checked in its cluster under any address, and in no other cluster', async (t) => {
   const [server, other] = await Promise.all([startServer(t), startServer(t)]);

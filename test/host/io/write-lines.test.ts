@@ -37,6 +37,8 @@ const REFUSED: readonly (readonly [string | Buffer, RegExp])[] = [
   ['{"put":"a","value":"b","bound":1}', /"bound" must be true or false/],
   ['[{"add":"a"}]', /convert an array to lines/],
   [Buffer.from('{"put":"a","value":"grüße"}', 'latin1'), /stdin: not valid UTF-8; save it as UTF-8/],
+  ['{"add":"n"}\n'.repeat(2_000), /line 1025: a transaction has at most 1024 writes/],
+  [`{"add":"n","${'x'.repeat(1_000)}":1}`, /unknown field "x{10}…"/],
   [' '.repeat(WRITE_LINES_BYTES_MAX), /stdin has more than/],
 ];
 

@@ -3,6 +3,7 @@
 import { lstatSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
 import { BackupReader, writeBackup } from '#node-manager/backup/backup-file.ts';
 import { writeCalls } from '../../support/process-counters.ts';
 import { temporaryFolder } from '../../support/processes.ts';
@@ -42,7 +43,7 @@ test('BackupReader: returns blocks of every size, including across chunk boundar
   });
   const reader = await BackupReader.open(path);
   t.teardown(() => reader.close());
-  for (const bytes of blocks) t.true(bytes.equals(await reader.block()));
+  for (const bytes of blocks) t.true(bytes.equals(await reader.block(bytes.length)));
   t.is((await reader.block()).length, 0);
 });
 
@@ -81,8 +82,19 @@ test('writeBackup: batches small blocks into few writes, and a restart discards 
   t.true(writeCalls(process.pid) - before < 10_000);
   const reader = await BackupReader.open(path);
   t.teardown(() => reader.close());
-  t.true(Buffer.from(await reader.block()).equals(large));
+  t.true(Buffer.from(await reader.block(large.length)).equals(large));
   for (let index = 0; index < 10_000; index++)
     if (Buffer.from(await reader.block()).toString() !== `${index}`) t.fail(`record ${index}`);
   t.is((await reader.block()).length, 0);
+});
+
+test('BackupReader: reads the largest record, and refuses a larger length before it reads the bytes', async (t) => {
+  const path = join(temporaryFolder(t), 'copy');
+  await writeBackup(path, async (block) => {
+    for (const extra of [0, 1]) await block(new Uint8Array(RECORD_BYTES_MAX + extra), 1);
+  });
+  const reader = await BackupReader.open(path);
+  t.teardown(() => reader.close());
+  t.is((await reader.record()).data.length, RECORD_BYTES_MAX);
+  await t.throwsAsync(reader.record(), { message: /a block length is corrupt/ });
 });
