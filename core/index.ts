@@ -25,6 +25,7 @@ export { CODE_TABLE, CODES, type Code, type CodeRow, codeRow, REASONS, type Reas
 export {
   BrambleError,
   LockLostError,
+  type LostRecords,
   RefusedError,
   UnavailableError,
   UnknownOutcomeError,
@@ -43,6 +44,7 @@ export {
 export type { OtherServer } from './base/other-cluster.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
 export type { TimedRecord } from './base/record-page.ts';
+export type { DiskCheck } from './client/admin/disk-check.ts';
 export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts';
 export type {
   AppendAllOptions,

@@ -1,23 +1,9 @@
 /** `bramble check-disks`: has every server read all its files now. */
 
-import type { ClusterStatus } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { notice, printList } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { diskFacts } from '../../problems/disk-facts.ts';
-
-type Servers = ClusterStatus['servers'];
-
-function resultOf({ address, status, problem }: Servers[number], before: ClusterStatus) {
-  const earlier = before.servers.find((server) => server.address === address)?.status;
-  const node =
-    status?.node ?? earlier?.node ?? before.members.find((it) => it.address === address)?.id ?? address;
-  const disk = status && diskFacts(status);
-  if (!disk) return { node, repaired: null, damaged: null, lost: null, problem };
-  const repaired = disk.repairs - ((earlier && diskFacts(earlier)?.repairs) ?? disk.repairs);
-  return { node, repaired, damaged: disk.damaged, lost: disk.lostRecords, problem };
-}
 
 export const CHECK_DISKS: Command = {
   ...CLIENT_COMMAND,
@@ -32,8 +18,7 @@ export const CHECK_DISKS: Command = {
   examples: ['bramble check-disks'],
   async run(context) {
     return withClient(context, async (client) => {
-      const before = await client.status({ everyMember: true });
-      const results = (await client.checkDisks()).map((server) => resultOf(server, before));
+      const results = await client.checkDisks();
       await printList(context, results, {
         header: ['MEMBER', 'REPAIRED', 'DAMAGED', 'LOST'],
         row: ({ node, repaired, damaged, lost }) => [

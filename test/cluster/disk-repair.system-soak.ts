@@ -84,6 +84,8 @@ test('with other damage on each server and a power cut of all, locks work and ev
   for (const { dataDir } of cluster.members) t.notRegex(fs.readdirSync(dataDir).join(), /damaged-/);
 
   const run = (...args: string[]) => bramble(t, args, { environment: cluster.environment });
+  // A check that is still in progress could find the next damage before the command does.
+  await client.checkDisks();
   flipBit(recordFiles(cluster.member('n2'))[0], 0);
   const check = await run('check-disks');
   t.is(check.code, 0, check.stderr);

@@ -158,9 +158,10 @@ test('a record that no member has is lost: reads and backups name it, and a new 
 test('a check on command finds the damage that no read has met, and waits for its repair', (t) =>
   inCluster(async ({ cluster, a }) => {
     await fill(cluster, a);
+    const [{ node }] = cluster.followers as [ServerProcess];
     damage(cluster.followers[0]!, 20);
-    const problems = (await a.checkDisks()).map(({ problem }) => problem);
-    t.deepEqual(problems, [null, null, null]);
+    const result = (await a.checkDisks()).find((it) => it.node === node);
+    t.deepEqual(result, { node, repaired: 1, damaged: 0, lost: 0, problem: null });
     t.true(cluster.servers.every(isWhole));
   }, SETTINGS));
 
