@@ -14,17 +14,19 @@ const TEXTS = Array.from({ length: 300 }, (_, at) => `reading ${String(at).padSt
 const [HEADER_BYTES, ENTRY_BYTES, TIME_AT] = [64, 20, 12];
 
 function flipBit(path: string, at: number): void {
-  const byte = (fs.readFileSync(path)[at] as number) ^ 1;
+  const byte = fs.readFileSync(path).readUInt8(at) ^ 1;
   const descriptor = fs.openSync(path, 'r+');
   fs.writeSync(descriptor, Uint8Array.of(byte), 0, 1, at);
   fs.fsyncSync(descriptor);
   fs.closeSync(descriptor);
 }
 
-/** The data file and the index of the only log. */
+/** The data file and the index of the log. */
 function recordFiles({ dataDir }: Member): [data: string, index: string] {
-  const names = fs.readdirSync(join(dataDir, 'store')).sort();
-  return names.map((name) => join(dataDir, 'store', name)) as [string, string];
+  const { ino } = fs.statSync(join(dataDir, 'files/readings'));
+  const paths = fs.readdirSync(join(dataDir, 'store')).map((name) => join(dataDir, 'store', name));
+  const data = paths.find((path) => fs.statSync(path).ino === ino) as string;
+  return [data, data.replace(/data$/, 'index')];
 }
 
 const contents = (member: Member): string[] =>
