@@ -46,7 +46,7 @@ test.serial(
     const client = await cluster.connect();
     const work = await startWorkload(cluster, 3);
     const [idle, waiter] = [await cluster.connect(), await cluster.connect()];
-    const held = await client.lock('held throughout', { ttlMs: 10_000 });
+    const held = await client.lock('held-throughout', { ttlMs: 10_000 });
     const waiting = waiter.lock(held.name);
     const watching = (await cluster.connect()).kv.watch('last').next();
     for (const id of ['n2', 'n3', 'n4', 'n5']) {
