@@ -85,8 +85,8 @@ export const CLIENTS: readonly Mutation[] = [
   {
     title: 'a resumed watch starts one change too late',
     file: 'core/client/data/kv-watch.ts',
-    from: 'this.#since = options.since ?? 0;',
-    to: 'this.#since = (options.since ?? -1) + 1;',
+    from: 'this.#since = position.revision;',
+    to: 'this.#since = options.since === undefined ? 0 : position.revision + 1;',
     within: 200,
     scenarios: ['unapplied-entries'],
   },
