@@ -29,6 +29,7 @@ from support import WAIT_TIMEOUT_S, eventually
 
 import bramble
 from bramble import AsyncClient, Client
+from bramble._locks._abandoned import Collector
 
 HOUR = 3600
 YEAR = 366 * 86_400
@@ -223,6 +224,23 @@ def test_a_streaming_response_releases_its_slot_when_its_client_leaves(
             eventually(
                 lambda: [one.token for info in client.locks() if info.name == name for one in info.holders] == remaining  # noqa: B023
             )
+
+
+def test_a_slow_release_does_not_postpone_the_next_collection(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock_s = 0.0
+    collections: list[float] = []
+
+    def collect_and_wait() -> None:
+        nonlocal clock_s
+        collections.append(clock_s)
+        clock_s += 5
+
+    monkeypatch.setattr("bramble._locks._abandoned.now", lambda: clock_s)
+    monkeypatch.setattr(gc, "collect", collect_and_wait)
+    collector = Collector()
+    collector.collect()
+    collector.collect()
+    assert collections == [0, 5]
 
 
 async def hold(client: AsyncClient, name: str, kind: str, work: Callable[..., Awaitable[None]]) -> None:

@@ -9,13 +9,14 @@ from __future__ import annotations
 import gc
 import inspect
 import sys
+import time
 
 from .._base._runtime import now
 
 _FRAMEWORKS = ("starlette", "fastapi", "sse_starlette")
 _COLLECTION_PAUSE_MIN_S = 1.0
 _COLLECTION_PAUSE_MAX_S = 60.0
-# Between these limits, collections take a hundredth of the time.
+# Between these limits, collections take a hundredth of a processor's time.
 _PAUSE_PER_COLLECTION = 100
 
 
@@ -38,8 +39,10 @@ class Collector:
         began = now()
         if gc.isenabled() and began >= self._next_at:
             self._next_at = began + _COLLECTION_PAUSE_MIN_S
+            # The elapsed time would also count the release that a collection causes, and any wait for the processor.
+            cpu_before_s = time.thread_time()
             gc.collect()
-            self._next_at += min(_PAUSE_PER_COLLECTION * (now() - began), _COLLECTION_PAUSE_MAX_S)
+            self._next_at += min(_PAUSE_PER_COLLECTION * (time.thread_time() - cpu_before_s), _COLLECTION_PAUSE_MAX_S)
 
 
 COLLECTOR = Collector()
