@@ -87,14 +87,15 @@ export function testBinaries(): void {
         const { running, address } = await serve(t, [...command, 'server', '--insecure', '--data', data]);
         const client = await connect({ servers: [address], insecure: true, timeoutMs: 120_000 });
         t.teardown(() => client.close());
-        const { records } = await client.read('file_7');
+        if (written.length === 0) await client.logs.create('records');
+        const { records } = await client.read('records');
         t.deepEqual(
           records.map(({ data }) => data.toHex()),
           written.map((bytes) => bytes.toHex()),
         );
         for (const size of [255, 256, 1_021, 70_003]) {
           written.push(prng.bytes(size));
-          await client.append('file_7', written.at(-1)!);
+          await client.append('records', written.at(-1)!);
         }
         await client.close();
         running.kill('SIGTERM');
