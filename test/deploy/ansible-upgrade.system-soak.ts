@@ -22,9 +22,10 @@ const VERSION_LIMIT = '/etc/systemd/system/bramble.service.d/version.conf';
 const BACKUPS = '/mnt/my backups';
 const VARIABLES = { bramble_backup: true, bramble_backup_folder: BACKUPS, bramble_backup_schedule: '05:17' };
 const BROKEN = '99.0.0';
-/** It passes the check before an upgrade, and then exits at once. */
+const WORKING_COPY = '/usr/lib/working/bramble';
+/** Only its server is broken, because a command that fails would stop the playbook before the restart. */
 const BROKEN_PROGRAM = `#!/bin/sh
-case $1 in version | convert-files) exit ;; check-upgrade) echo '[]' && exit ;; esac
+[ "$1" = server ] || exec ${WORKING_COPY} "$@"
 echo 'this version is broken' >&2
 exit 1
 `;
@@ -214,13 +215,14 @@ test.serial(
   'upgrade.yml: stops at the first node that is not ready, and rollback.yml repairs it',
   async (t) => {
     const { cluster, deployment } = setUp();
+    await cluster.onAll(`install -D /usr/bin/bramble ${WORKING_COPY}`);
     const stopped = await deployment.play(
       'upgrade.yml',
       '-e',
       `bramble_version=${BROKEN} bramble_patience=5`,
     );
     t.not(stopped.code, 0);
-    t.regex(stopped.output, /pi\d is not ready[\s\S]*this version is broken/, problems(stopped));
+    t.regex(stopped.output, /pi\d is not ready[\s\S]*this version is broken/);
     const installed = await cluster.onAll(`dpkg-query --show --showformat '\${Version}' bramble`);
     t.deepEqual(installed.sort(), [PREVIOUS_RELEASE.version, PREVIOUS_RELEASE.version, BROKEN]);
     await deployment.succeed('rollback.yml');
