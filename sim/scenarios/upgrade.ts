@@ -8,6 +8,7 @@
 
 import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import type { Client } from '../../core/client/client.ts';
+import type { SessionsWithOuterTokens } from '../../core/client/session/outer-tokens.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
 import { requiredClusterVersion } from '../../core/wire/traits.ts';
@@ -31,6 +32,12 @@ const RAISE_AT_MS = [500, 1_500];
 const RAISE_RETRY_AT_MS = ROLLBACK_AT_MS + REPLACE_AFTER_MS + 50;
 const RAISE_RETRY_MS = 450;
 const EARLY_WRITES_MAX = 20;
+/** Needs the newest cluster version. Nobody holds its lock, so it changes nothing. */
+const EARLY_WRITE = {
+  type: 'if-held',
+  tokens: [{ lock: 'upgrade', token: 1 }],
+  operation: { type: 'kv-delete', key: 'upgrade' },
+} as const;
 /** A leader's view of another server's version may be half a second old, and the leader's clock may be slow. */
 const VERSION_STALENESS_MS = 600;
 
@@ -94,9 +101,10 @@ export class Upgrade {
         .raiseVersion()
         .catch(() => {})
         .finally(() => (isPending = false));
-      // Meanwhile, try a write that needs the new version. Its condition fails, so it changes nothing.
+      // The library's own calls stop sending such a write after its first refusal.
+      const sessions = client.outerTokens as SessionsWithOuterTokens;
       for (let tries = 0; isPending && tries < EARLY_WRITES_MAX; tries++)
-        await client.kv.cas('upgrade', 'absent', '', { keepLifetime: true }).catch(() => {});
+        await sessions.perform({ action: 'Cannot write early' }, EARLY_WRITE).catch(() => {});
       await raise;
     });
   }
