@@ -57,7 +57,7 @@ export function readFence({
   const lock = settings.text('lock');
   let token = settings.number('token');
   if (settings.source('lock') === 'flag' && settings.source('token') === 'environment') {
-    token = inheritedTokens(environment).find((each) => each.lock === lock)?.token ?? null;
+    token = inheritedTokens(environment).findLast((each) => each.lock === lock)?.token ?? null;
   }
   if (lock === null && token !== null) {
     throw wrongUsage(`--token ${token} needs --lock NAME, the lock that issued it`);
@@ -82,7 +82,9 @@ export async function inheritTokens(
   );
   if (fence === null || !isInherited(context) || !foreign.some(({ lock }) => lock === fence.lock))
     return fence;
-  return context.settings.source('lock') === 'flag' ? { lock: fence.lock, token: null } : null;
+  // The chain may also have this cluster's lock of that name.
+  const token = own.find(({ lock }) => lock === fence.lock)?.token ?? null;
+  return token !== null || context.settings.source('lock') === 'flag' ? { lock: fence.lock, token } : null;
 }
 
 const isInherited = ({ settings }: Context): boolean => settings.source('token') === 'environment';

@@ -30,6 +30,12 @@ export const INHERITED_TOKEN_HINT =
 
 const split = (text: string, separator: string): string[] => text.split(separator).filter(Boolean);
 
+/** Two clusters may each have a lock of one name, and a token of one does not replace a token of the other. */
+function isSameLock(a: OwnToken, b: OwnToken): boolean {
+  const isOtherId = a.clusterId !== '' && b.clusterId !== '' && a.clusterId !== b.clusterId;
+  return a.lock === b.lock && (!isOtherId || shareAddress(a.servers, b.servers));
+}
+
 /** The innermost is last. Of two tokens of one lock, the later one counts. */
 export function inheritedTokens(environment: Context['environment']): InheritedToken[] {
   const { BRAMBLE_LOCK, BRAMBLE_TOKEN, BRAMBLE_OUTER_LOCKS = '', BRAMBLE_TOKEN_CLUSTERS = '' } = environment;
@@ -37,8 +43,10 @@ export function inheritedTokens(environment: Context['environment']): InheritedT
   const origins = split(BRAMBLE_TOKEN_CLUSTERS, ';').map((origin) => origin.split('@'));
   const tokens = [...split(BRAMBLE_OUTER_LOCKS, ','), `${BRAMBLE_LOCK}=${BRAMBLE_TOKEN}`].map((pair) => {
     const [lock = '', token] = pair.split('=');
-    const [, clusterId = '', servers = environment.BRAMBLE_SERVERS ?? ''] =
-      origins.find(([its]) => its === pair) ?? [];
+    // Two clusters may issue the same token, so each origin is used once.
+    const at = origins.findIndex(([its]) => its === pair);
+    const [origin = []] = at === -1 ? [] : origins.splice(at, 1);
+    const [, clusterId = '', servers = environment.BRAMBLE_SERVERS ?? ''] = origin;
     return {
       lock,
       token: Number(token),
@@ -46,7 +54,7 @@ export function inheritedTokens(environment: Context['environment']): InheritedT
       servers: split(servers, ',').map((server) => server.trim()),
     };
   });
-  return tokens.filter((each) => each === tokens.findLast(({ lock }) => lock === each.lock));
+  return tokens.filter((each) => each === tokens.findLast((other) => isSameLock(other, each)));
 }
 
 /** The variables of a chain whose innermost lock is `own`, which has no token in a rescue. Null removes a variable. */
@@ -55,7 +63,7 @@ export function chainVariables(
   own: OwnToken,
 ): Record<string, string | null> {
   const pairOf = ({ lock, token }: OwnToken): string => `${lock}=${token}`;
-  const others = outer.filter(({ lock }) => lock !== own.lock);
+  const others = outer.filter((each) => !isSameLock(each, own));
   const origins = [...others, own].map((each) => `${pairOf(each)}@${each.clusterId}@${each.servers}`);
   return {
     BRAMBLE_LOCK: own.lock,

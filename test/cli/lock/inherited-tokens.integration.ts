@@ -158,3 +158,17 @@ test.serial('a token is checked in its cluster under any address, and in no othe
   const restored = outer.variables.BRAMBLE_TOKEN_CLUSTERS?.replace(/@\w+@/, '@1234@') as string;
   await expect(t, 4, 'kv put key x --lock other', { ...outer.variables, BRAMBLE_TOKEN_CLUSTERS: restored });
 });
+
+test.serial('locks of one name in two clusters each fence the writes to their own cluster', async (t) => {
+  const [server, other] = await Promise.all([startServer(t), startServer(t)]);
+  const outer = await job(server, 'lock deploy');
+  const inner = await job(other, 'lock deploy', { ...outer.variables, BRAMBLE_SERVERS: other.address });
+  t.is(inner.variables.BRAMBLE_TOKEN, outer.variables.BRAMBLE_TOKEN);
+  for (const isStale of [false, true]) {
+    if (isStale) await outer.end();
+    for (const line of ['kv put key x', 'kv put key x --lock deploy', 'kv put key x --lock other']) {
+      await expect(t, 0, line, inner.variables);
+      await expect(t, isStale ? 4 : 0, `${line} --servers ${server.address}`, inner.variables);
+    }
+  }
+});
