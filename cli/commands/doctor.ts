@@ -41,7 +41,7 @@ export const DOCTOR: Command = {
     'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, and a service whose nodes differ in its settings, package, image or files in /etc. A check that gets no response in time is a warning.',
     'The cluster’s problems follow, as in bramble status; a failure has the state wrong. With --json, each line is {"about","state","text","remedy"}, and a problem also has "code" and "where".',
   ],
-  positionals: [{ name: 'CONFIG', optional: true }],
+  positionals: [{ name: 'CONFIG', optional: true, isSecretFile: true }],
   flags: [JSON_FLAG],
   exits: [EXIT.no],
   exitNotes: [

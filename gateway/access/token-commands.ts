@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { USER_FILE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
@@ -127,7 +128,7 @@ export async function limitToken(context: Context): Promise<number> {
   const isKnown = readPrincipals(tokensPath).some((principal) => principal.name === name);
   // The limits of a revoked token can still be cleared.
   if (!isKnown && (hasChanges || !readLimits(path).has(name)))
-    throw new CommandError(`Cannot limit "${name}": ${tokensPath} has no such token`, EXIT.no);
+    throw new CommandError(`Cannot limit ${quoteExcerpt(name)}: ${tokensPath} has no such token`, EXIT.no);
   let limits: Limits = {};
   // The file has no secrets, and the gateway may run as another user.
   await editFile(path, { subject: 'limits', mode: 0o644 }, (oldBytes) => {
@@ -205,7 +206,10 @@ export async function revokeToken(context: Context): Promise<number> {
   const name = positionals[0] as string;
   await edit(context, name, (previous) => {
     if (previous !== undefined) return undefined;
-    throw new CommandError(`Cannot revoke "${name}": ${pathOf(context)} has no such token`, EXIT.no);
+    throw new CommandError(
+      `Cannot revoke ${quoteExcerpt(name)}: ${pathOf(context)} has no such token`,
+      EXIT.no,
+    );
   });
   if (settings.switch('json')) await output.json({ name, revoked: true });
   else await output.line(`revoked ${escapeControls(name)}`);

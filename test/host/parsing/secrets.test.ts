@@ -125,6 +125,7 @@ test('no flag, variable or field repeats a secret that it gets in place of a fil
       [['gateway', 'token', 'list'], { BRAMBLE_GATEWAY_TOKENS: secret }],
       [['key', 'derive', '--role', 'client', '--', secret, 'out.key'], {}],
       [['convert-files', '--', secret], {}],
+      [['doctor', '--', secret], {}],
     ] as const) {
       const { exit, stderr } = await runCli(args, { commands: ALL_COMMANDS, environment, folder });
       t.is(exit, 78, stderr);
@@ -136,4 +137,20 @@ test('no flag, variable or field repeats a secret that it gets in place of a fil
   }
   const { stderr } = await runCli(['status', '--key-file', '/no/such/client.key'], { commands: COMMANDS });
   t.regex(stderr, /\/no\/such\/client\.key: there is no such file/);
+});
+
+test('an API token that is given in place of its name is not repeated', async (t) => {
+  const folder = temporaryFolder(t);
+  const run = (...args: string[]) =>
+    runCli(['gateway', ...args, '--tokens', 'tokens.json'], { commands: ALL_COMMANDS, folder });
+  t.is((await run('token', 'thermostat')).exit, 0);
+  for (const args of [
+    ['token', 'revoke', SECRET],
+    ['limit', SECRET, '--keys', '1'],
+  ]) {
+    const { exit, stderr } = await run(...args);
+    t.is(exit, 1, stderr);
+    t.notRegex(stderr, /Example/);
+  }
+  t.regex((await run('token', 'revoke', 'thermostats')).stderr, /"thermostats": .* has no such token/);
 });
