@@ -108,7 +108,7 @@ export function KeysPage({
     folders: prefixes?.filter((item) => item.startsWith(prefix)) ?? [],
     next: null,
   };
-  const page = usePolled<Omit<KeyPage, 'revision'>>(id, POLL_INTERVAL_MS, async (signal) =>
+  const page = usePolled<Omit<KeyPage, 'revision' | 'cursor'>>(id, POLL_INTERVAL_MS, async (signal) =>
     isAllowed ? readKeys(query, signal) : scopeFolders,
   );
   const directory = prefix.slice(0, prefix.lastIndexOf('/') + 1);
