@@ -242,3 +242,22 @@ export class DamageError extends Error {
     this.offset = offset;
   }
 }
+
+/** The records [from, to) of a log are not intact on this disk. */
+export class DamagedRecordsError extends DamageError {
+  readonly from: number;
+  readonly to: number;
+  /** True if no member has an intact copy. Otherwise a repair may still bring them back. */
+  readonly isLost: boolean;
+
+  constructor(
+    cause: DamageError,
+    range: { readonly from: number; readonly to: number; readonly isLost?: boolean },
+  ) {
+    super('', cause.file, cause.offset);
+    this.message = cause.message;
+    this.from = range.from;
+    this.to = range.to;
+    this.isLost = range.isLost ?? false;
+  }
+}

@@ -26,12 +26,11 @@ import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts
 import { identityFile, openIdentity, writeIdentity } from './directory/identity.ts';
 import { assertNoForeignFiles } from './directory/ownership.ts';
 import { quarantine } from './directory/quarantine.ts';
-import { isFailedRead } from './fs/damaged-files.ts';
+import { isFailedRead, type KnownBytes } from './fs/damaged-files.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './fs/file-system.ts';
 import type { HandleCache } from './fs/handle-cache.ts';
 import { type Checks, readChecks } from './integrity/checks-file.ts';
 import { DiskIntegrity, type OwnFiles } from './integrity/disk-integrity.ts';
-import type { KnownBytes } from './integrity/scrubber.ts';
 import type {
   DiskSpace,
   Durable,

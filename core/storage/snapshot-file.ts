@@ -27,6 +27,7 @@ import { decode, discard, equalBytes, hex, Reader, unhex, utf8, Writer } from '.
 import { crc32c } from '../base/crc32c.ts';
 import { LOGS_MAX, SNAPSHOT_SYNC_BYTES } from '../base/limits.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
+import type { KnownBytes } from './fs/damaged-files.ts';
 import {
   type FileSystem,
   type OpenFile,
@@ -36,7 +37,6 @@ import {
   withFile,
   writeAtomically,
 } from './fs/file-system.ts';
-import type { KnownBytes } from './integrity/scrubber.ts';
 import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';

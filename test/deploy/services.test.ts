@@ -19,7 +19,7 @@ test('the journeys and the upgrade run every playbook', (t) => {
     cwd: import.meta.dirname,
   })
     .map((path) => readFileSync(join(import.meta.dirname, path), 'utf8'))
-    .flatMap((source) => source.match(/(?<=\.succeed\(\s*')[\w-]+\.yml/g) ?? []);
+    .flatMap((source) => source.match(/(?<=(?:\.succeed\(|playUnderLoad\(t,)\s*')[\w-]+\.yml/g) ?? []);
   t.deepEqual([...new Set(played)].sort(), readdirSync(join(ROOT, 'ansible')).filter(isPlaybook).sort());
 });
 

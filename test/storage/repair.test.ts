@@ -1,9 +1,10 @@
 // The storage finds damaged records, serves the others, and repairs them in place from another storage's copy.
 
 import test from 'ava';
+import { DamagedRecordsError } from '#core/base/errors.ts';
 import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
 import type { RecordRun } from '#core/base/record-page.ts';
-import { DamagedRecordsError, type Storage } from '#core/storage/interface.ts';
+import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, type FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { entries, type LogModel, newStorage, openOn, writeDurably } from '../support/storage-kit.ts';

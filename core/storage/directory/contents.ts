@@ -1,9 +1,9 @@
 /** Reads and verifies the contents of a server's data directory. Read-only. */
 
 import type { Logger } from '../../base/ports.ts';
+import type { KnownBytes } from '../fs/damaged-files.ts';
 import { asError, type FileSystem } from '../fs/file-system.ts';
 import { HandleCache } from '../fs/handle-cache.ts';
-import type { KnownBytes } from '../integrity/scrubber.ts';
 import type { Backlog, Snapshot } from '../interface.ts';
 import { type RecoveredRecords, recoverRecords } from '../records/recovery.ts';
 import { readSnapshot } from '../snapshot-file.ts';

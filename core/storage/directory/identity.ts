@@ -11,8 +11,8 @@
 import { hex, utf8, utf8Text } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Entropy } from '../../base/ports.ts';
+import type { KnownBytes } from '../fs/damaged-files.ts';
 import { type FileSystem, readWhole, TEMPORARY_SUFFIX, writeAtomically } from '../fs/file-system.ts';
-import type { KnownBytes } from '../integrity/scrubber.ts';
 import { DamageError } from '../interface.ts';
 import { STORE_DIRECTORY } from '../records/format.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshot-file.ts';

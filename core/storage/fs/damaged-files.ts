@@ -101,3 +101,11 @@ export async function clearUnreadable(
   }
   return isCleared;
 }
+
+/** The bytes [from, size) of a file, with their CRC-32C. */
+export interface KnownBytes {
+  readonly path: string;
+  readonly from?: number;
+  readonly size: number;
+  readonly checksum: number;
+}

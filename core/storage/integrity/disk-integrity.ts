@@ -3,26 +3,26 @@
  * restarts. docs/internals/storage.md describes the whole mechanism.
  */
 
+import { DamagedRecordsError } from '../../base/errors.ts';
 import { PAGE_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Logger, Timer } from '../../base/ports.ts';
 import type { RecordRun } from '../../base/record-page.ts';
-import { type FileSource, uncachedFiles } from '../fs/damaged-files.ts';
+import { type FileSource, type KnownBytes, uncachedFiles } from '../fs/damaged-files.ts';
 import { asError, type FileSystem } from '../fs/file-system.ts';
-import {
-  type Copy,
-  type CopyRequest,
-  type DamagedRecords,
-  DamagedRecordsError,
-  type DamageError,
-  type Integrity,
-  type IntegrityReport,
+import type {
+  Copy,
+  CopyRequest,
+  DamagedRecords,
+  DamageError,
+  Integrity,
+  IntegrityReport,
 } from '../interface.ts';
 import { type Log, locate } from '../records/log.ts';
 import { type Ordinals, readRun } from '../records/runs.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type Checks, NO_CHECKS, type Stretch, writeChecks } from './checks-file.ts';
 import { Salvage } from './salvage.ts';
-import { type KnownBytes, planCheck, Scrubber } from './scrubber.ts';
+import { planCheck, Scrubber } from './scrubber.ts';
 
 /**
  * A check records its progress at this uptime, and again whenever the uptime has doubled. So a server that is killed

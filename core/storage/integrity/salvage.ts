@@ -5,10 +5,11 @@
  * generation, since the files only ever hold committed records and each record is verified.
  */
 
+import { DamagedRecordsError } from '../../base/errors.ts';
 import { isQuarantineDirectory } from '../directory/quarantine.ts';
 import { uncachedFiles } from '../fs/damaged-files.ts';
 import type { FileSystem } from '../fs/file-system.ts';
-import { type Copy, type CopyRequest, DamagedRecordsError, unlessDamaged } from '../interface.ts';
+import { type Copy, type CopyRequest, unlessDamaged } from '../interface.ts';
 import {
   newSegment,
   ORIGIN,

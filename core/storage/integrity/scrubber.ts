@@ -7,10 +7,11 @@
 
 import { discard } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { DamagedRecordsError } from '../../base/errors.ts';
 import { FILE_CHUNK_BYTES, SCRUB_PAUSE_MS } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
-import { type FileSource, readPart } from '../fs/damaged-files.ts';
-import { DamagedRecordsError, DamageError } from '../interface.ts';
+import { type FileSource, type KnownBytes, readPart } from '../fs/damaged-files.ts';
+import { DamageError } from '../interface.ts';
 import { type Log, locate } from '../records/log.ts';
 import { readRun } from '../records/runs.ts';
 import type { RecordStore } from '../records/store.ts';
@@ -24,14 +25,6 @@ const READ_COST_BYTES_MIN = 16_384;
 const PAUSE_FACTOR = 9;
 /** After a stalled disk or process, the check resumes this soon. */
 const PAUSE_MS_MAX = 10_000;
-
-/** The bytes [from, size) of a file, with their CRC-32C. */
-export interface KnownBytes {
-  readonly path: string;
-  readonly from?: number;
-  readonly size: number;
-  readonly checksum: number;
-}
 
 export interface ScrubListener {
   /** The WAL, the snapshot and the identity as they are now. */

@@ -5,8 +5,8 @@
  * and a repair first reads the records again. So a range may safely include intact records.
  */
 
+import type { DamagedRecordsError } from '../../base/errors.ts';
 import type { Logger } from '../../base/ports.ts';
-import type { DamagedRecordsError } from '../interface.ts';
 import type { Log } from './log.ts';
 import type { Ordinals } from './runs.ts';
 

@@ -8,10 +8,11 @@
  */
 
 import { crc32c } from '../../base/crc32c.ts';
+import { DamagedRecordsError } from '../../base/errors.ts';
 import { FILE_CHUNK_BYTES, PAGE_RECORDS_MAX, RECORD_BYTES_MAX } from '../../base/limits.ts';
 import { INDEX_ENTRY_BYTES, type RecordPage, type RecordRun } from '../../base/record-page.ts';
 import { type FileSource, readPart } from '../fs/damaged-files.ts';
-import { DamagedRecordsError, DamageError } from '../interface.ts';
+import { DamageError } from '../interface.ts';
 import {
   dataPath,
   indexBytes,

@@ -8,12 +8,13 @@
 
 import { assert, unreachable } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { DamagedRecordsError } from '../../base/errors.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX } from '../../base/limits.ts';
 import type { RecordPage, RecordRun } from '../../base/record-page.ts';
 import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { FileSource } from '../fs/damaged-files.ts';
-import { DamagedRecordsError, type RecordsState, type RetentionSource, type Storage } from '../interface.ts';
+import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
 import type { ManifestFiles } from '../snapshot-file.ts';
 import { Damage } from './damage.ts';
 import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts';

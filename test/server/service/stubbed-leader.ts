@@ -85,6 +85,7 @@ export function stubbedLeader({
     leaseKeeper,
     audit,
     names: new ClientNames(),
+    gaps: { delayTrim: () => false },
     wallClock: () => 0,
   };
   const service = clientService({ ...stubs, ...parts, replica, proposer, serving: state, sender: { reply } });

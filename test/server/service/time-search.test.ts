@@ -1,4 +1,5 @@
 import test from 'ava';
+import { DamagedRecordsError } from '#core/base/errors.ts';
 import { TIME_SPANS_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import {
@@ -8,7 +9,7 @@ import {
   SCANNED_ENTRIES_MAX,
 } from '#core/server/service/reads/time-search.ts';
 import { RecordTimes } from '#core/state-machine/record-times.ts';
-import { DamagedRecordsError, DamageError } from '#core/storage/interface.ts';
+import { DamageError } from '#core/storage/interface.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const YEAR_MS = 31_536_000_000;

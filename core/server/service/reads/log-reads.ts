@@ -1,27 +1,20 @@
 /** Builds the responses that need a log's files: pages of records, and the times in a listing of logs. */
 
 import { critical } from '../../../base/assert.ts';
-import { CODES } from '../../../base/codes.ts';
+import { DamagedRecordsError } from '../../../base/errors.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX, PAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../../../base/limits.ts';
 import { pageHead, type RecordPage } from '../../../base/record-page.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { TimeSpan } from '../../../state-machine/image.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
-import { DamagedRecordsError, type Storage } from '../../../storage/interface.ts';
+import type { Storage } from '../../../storage/interface.ts';
 import type { LogTimes, RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
-import { refusal } from '../responses/response-sender.ts';
 import { findByTime, isIn } from './time-search.ts';
 
 export type ReadLogBody = Extract<RequestBody, { type: 'read-log' }>;
 export type Records = Extract<ResponseBody, { type: 'records' }>;
 
 export const pageRecords = ({ limit }: ReadLogBody): number => Math.min(Math.max(1, limit), PAGE_RECORDS_MAX);
-
-/** The client retries while the storage repairs the records. */
-export function damageRefusal({ from, to, isLost }: DamagedRecordsError): ResponseBody {
-  if (!isLost) return refusal(CODES.unavailable, 'damaged');
-  return { type: 'refused', code: CODES.trimmed, reason: 'records-lost', leader: '', lost: { from, to } };
-}
 
 export async function readPage(
   storage: Storage,

@@ -5,8 +5,8 @@
  * Invariant: one search reads a bounded number of index entries, and no record.
  */
 
+import { DamagedRecordsError } from '../../../base/errors.ts';
 import type { TimeSpan } from '../../../state-machine/image.ts';
-import { DamagedRecordsError } from '../../../storage/interface.ts';
 
 /** The times [sinceMs, untilMs). */
 export interface Period {

@@ -8,7 +8,8 @@
  */
 
 import { discard } from '../../../base/bytes.ts';
-import type { Code, Reason } from '../../../base/codes.ts';
+import { CODES, type Code, type Reason } from '../../../base/codes.ts';
+import type { DamagedRecordsError } from '../../../base/errors.ts';
 import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
@@ -29,6 +30,12 @@ export const refusal = (code: Code, reason: Reason): ResponseBody => ({
   reason,
   leader: '',
 });
+
+/** The client retries while the storage repairs the records. */
+export function damageRefusal({ from, to, isLost }: DamagedRecordsError): ResponseBody {
+  if (!isLost) return refusal(CODES.unavailable, 'damaged');
+  return { type: 'refused', code: CODES.trimmed, reason: 'records-lost', leader: '', lost: { from, to } };
+}
 
 export class ResponseSender {
   readonly #endpoint: Endpoint;
