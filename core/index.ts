@@ -92,7 +92,7 @@ export type {
   ConsumerContext,
   RecordHandler,
 } from './client/recipes/consumer-run.ts';
-export type { ConsumerInfo, Consumers } from './client/recipes/consumers.ts';
+export type { ConsumerInfo, Consumers, SeekOptions } from './client/recipes/consumers.ts';
 export type {
   CampaignOptions,
   ElectionState,

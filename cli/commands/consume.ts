@@ -164,11 +164,21 @@ export const CONSUME_SEEK: Command = {
   summary: 'Set a stopped consumer’s position to an offset, a time, start or end',
   details: [
     'POSITION is the next record to consume. The consumer is created if it does not exist.',
-    `A time, such as ${TIME_EXAMPLES}, stands for the first record with at least that time, or for the end. The consumer then receives every later record, whatever its time. Records from the future are passed over if an older one follows them. If trimmed or untimed records may lie after the time, the command fails and names the time from which the log is complete; start begins with what the log has.`,
+    `A time, such as ${TIME_EXAMPLES}, stands for the first record with at least that time, or for the end. The consumer then receives every later record, whatever its time. Records from the future are passed over if an older one follows them. If trimmed or untimed records may lie after the time, the command fails and names the time from which the log is complete, unless you pass --skip-gaps.`,
     FENCE_HELP,
   ],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
-  flags: [NAME_FLAG, ...FENCE_FLAGS, ...CLIENT_FLAGS],
+  flags: [
+    NAME_FLAG,
+    {
+      name: 'skip-gaps',
+      type: 'switch',
+      help: 'continue with a warning if trimmed or untimed records may lie after the time',
+      isFlagOnly: true,
+    },
+    ...FENCE_FLAGS,
+    ...CLIENT_FLAGS,
+  ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: [
     'bramble consume seek orders 42 --name mailer',
@@ -185,8 +195,12 @@ export const CONSUME_SEEK: Command = {
       );
     }
     const fence = readFence(context);
+    // Imported lazily, because the wrapper process also loads this file.
+    const onGap = (await import('./records.ts')).gapReporter(context);
     return withClient(context, async (client) => {
-      await withCheckedFence(context, client, fence, () => client.consumers.seek(log, name, position));
+      await withCheckedFence(context, client, fence, () =>
+        client.consumers.seek(log, name, position, { onGap }),
+      );
       const place = position instanceof Date ? `time ${localTime(+position)}` : position;
       const target = typeof place === 'number' ? `offset ${place}` : `the ${place}`;
       await confirm(

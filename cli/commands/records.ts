@@ -120,7 +120,7 @@ export const READ: Command = {
   },
 };
 
-function gapReporter({ settings, output }: Context): ((error: Error) => void) | undefined {
+export function gapReporter({ settings, output }: Context): ((error: Error) => void) | undefined {
   return settings.switch('skip-gaps') ? (error) => output.message(describeSkippedGap(error)) : undefined;
 }
 

@@ -86,6 +86,7 @@ const WITH_OPTIONS: Readonly<Record<string, Call>> = {
   'Elections.observe': ({ client, name }, o) => first(client.elections.observe(name, o)),
   'Services.register': ({ client, name }, o) => client.services.register(name, 'address', o),
   'Services.watch': ({ client, name }, o) => first(client.services.watch(name, o)),
+  'Consumers.seek': ({ client, name }, o) => client.consumers.seek(name, 'c', 0, o),
   'Consumers.consume': ({ client, name }, o) =>
     client.consumers.consume(name, 'c', () => {}, withOptions(BATCH, o)),
   'Queues.work': ({ client, name }, o) => client.queues.work(name, 'q', () => {}, withOptions(BATCH, o)),
@@ -249,7 +250,6 @@ const WITHOUT_OPTIONS: Readonly<Record<string, (stage: Stage) => Promise<unknown
     invoke(await client.elections.campaign(name, 'v'), 'resign', NX),
   'Services.list': ({ client }) => invoke(client.services, 'list', 'a', NX),
   'Consumers.list': ({ client }) => invoke(client.consumers, 'list', 'a', NX),
-  'Consumers.seek': ({ client }) => invoke(client.consumers, 'seek', 'a', 'c', 0, NX),
   'Consumers.delete': ({ client }) => invoke(client.consumers, 'delete', 'a', 'c', NX),
   // A refused commit fails the record, even if the handler ignores the error.
   'ConsumerContext.commit': ({ client, name }) =>

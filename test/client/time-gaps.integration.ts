@@ -169,7 +169,7 @@ test('records without a time are a gap, which the raise to version 7 bounds what
     t.deepEqual([tailed.length, counts], [2, [1]]);
   }));
 
-test('a consumer’s start and seek fail at a gap, and onGap lets it start after that', (t) =>
+test('a consumer’s start and seek fail at a gap, and onGap lets them skip it', (t) =>
   withLog({ version: 7 }, async (scene) => {
     const { client } = startNode(scene.cluster, 'consumer', new Date(nowOf(scene)).toISOString());
     const [first] = [await append(scene), await append(scene)];
@@ -187,4 +187,11 @@ test('a consumer’s start and seek fail at a gap, and onGap lets it start after
     await consume('early', first, () => void seen.push('gap'));
     await consume('late', first + 1);
     t.deepEqual(seen, ['gap', 1, 1]);
+    const gaps: string[] = [];
+    for (const timeMs of [first + 1, first])
+      await client.consumers.seek('a', 'early', new Date(timeMs), {
+        onGap: ({ reason }) => void gaps.push(reason),
+      });
+    t.deepEqual(gaps, ['trimmed-away']);
+    t.like(await client.consumers.list(), [{ name: 'early', offset: 1 }]);
   }));

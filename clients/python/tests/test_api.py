@@ -227,6 +227,10 @@ def test_a_period_with_trimmed_records_fails_unless_on_gap_accepts_that(client: 
     ):
         with contextlib.closing(follower):
             assert next(follower) == second
+    skipped: list[bramble.Error] = []
+    client.seek_consumer(name, "moved", since, on_gap=skipped.append)
+    assert [each.offset for each in client.consumers(name)] == [1]
+    assert [error.reason for error in skipped] == ["trimmed-away"]
     consume(gaps.append)
     assert (seen, [gap.reason for gap in gaps]) == ([second], ["trimmed-away"] * 4)
 

@@ -50,6 +50,14 @@ const BATCH_START_WAIT_MS = 120_000;
 export const startWaitMs = ({ waitMs, follow }: Consumer['options']): number | undefined =>
   waitMs ?? (follow === false ? BATCH_START_WAIT_MS : undefined);
 
+/** The options of `consumers.seek`. */
+export interface SeekOptions {
+  /** Called instead of failing if trimmed or untimed records may lie after the Date. The seek then skips them. */
+  readonly onGap?: ((error: RefusedError) => void) | undefined;
+}
+
+const checkSeekOptions = knownOptions<SeekOptions>('{ onGap }', { onGap: 'value' });
+
 /** A consumer and its progress. */
 export interface ConsumerInfo {
   /** The name of the log. */
@@ -228,17 +236,23 @@ export class Consumers {
    * later record, whatever its time. Records from the future are passed over if an older one follows them.
    *
    * @throws RefusedError with reason lock-is-held if an instance is running, bad-range if the log has no such offset,
-   *   or trimmed-away if trimmed or untimed records may lie after that time
+   *   or trimmed-away if trimmed or untimed records may lie after that time; see `onGap`
    */
-  async seek(log: string, name: string, to: number | 'start' | 'end' | Date): Promise<void> {
+  async seek(
+    log: string,
+    name: string,
+    to: number | 'start' | 'end' | Date,
+    options: SeekOptions = {},
+  ): Promise<void> {
     const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
-    checkNoOptions(arguments[3], action);
+    checkSeekOptions(options, action);
+    checkFunction(options.onGap, 'onGap', action);
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
     if (to instanceof Date) parseBound(to, 'the time', action);
     else if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
     const client = this.#client;
     const target = await (to instanceof Date
-      ? positionAtTime(this.#logs, log, { since: to })
+      ? positionAtTime(this.#logs, log, { since: to, onGap: options.onGap })
       : this.#positionOf(log, to, action));
     const position = await withHistory(client, log, target);
     await withTryLock(client, consumerLock, action, (lock) => {

@@ -101,6 +101,18 @@ test('--batch passes JSON lines, and a failure names and repeats the batch', asy
   t.regex(await positions('batch'), /\nbatch +c +5 +0 +idle\n$/);
 });
 
+test('a seek to a time before trimmed records needs --skip-gaps', async (t) => {
+  await createLog('trimmed', 'a\nb\n', '--lines');
+  await server().run(['log', 'trim', 'trimmed', '--before', '1']);
+  const seek = (...flags: string[]) =>
+    server().run(['consume', 'seek', 'trimmed', 'yesterday', '--name', 'c', ...flags]);
+  t.regex((await seek()).stderr, /skip the gap.*\[trimmed-away\]/);
+  const skipped = await seek('--skip-gaps');
+  t.is(skipped.code, 0, skipped.stderr);
+  t.regex(skipped.stderr, /were trimmed.*continuing with the oldest record/);
+  t.regex(await positions('trimmed'), /\ntrimmed +c +1 +1 /);
+});
+
 test('consume seek, consume delete and log create need the token that they inherit to be current', async (t) => {
   await createLog('fenced', 'a');
   const client = await connectTo(t, server());

@@ -109,17 +109,28 @@ class Consumers(RecipeSteps):
             found.append(ConsumerInfo(log_name, name, stored.offset, lag, state))
         return found
 
-    async def seek_consumer(self, log: str, name: str, to: int | Literal["start", "end"] | datetime) -> None:
+    async def seek_consumer(
+        self,
+        log: str,
+        name: str,
+        to: int | Literal["start", "end"] | datetime,
+        *,
+        on_gap: Callable[[Error], object] | None = None,
+    ) -> None:
         """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs.
 
         A datetime stands for the first record with at least that time, or for the log's end. The consumer then receives
         every later record, whatever its time. Records from the future are passed over if an older one follows them. If
         trimmed or untimed records may lie after that time, the call raises `trimmed-away`.
+
+        on_gap: called with that error instead. The seek then skips those records.
         """
+        if on_gap is not None:
+            self._check_function(on_gap, "on_gap")
         own_lock, key = _consumer_names(log, name)
         action = f'Cannot seek consumer "{name}" of "{log}" to {to!r}'
         if isinstance(to, datetime):
-            to = (await position_at(self, log, to)).offset
+            to = (await position_at(self, log, to, on_gap)).offset
         start, end = await position_at(self, log, "start"), await position_at(self, log, "end")
         offset = start.offset if to == "start" else end.offset if to == "end" else operator.index(to)
         if not start.offset <= offset <= end.offset:
