@@ -11,16 +11,25 @@ import { isFileContent } from '../base/excerpt.ts';
 
 /** No token is shorter. */
 const TOKEN_CHARACTERS_MIN = 16;
-/** Above this length, a single word without an extension is more likely a passphrase than a file's name. */
+/** Above this length, a single word without an extension may be a passphrase, unless it describes a file. */
 const NAME_CHARACTERS_MAX = 24;
 
 const PATH_SIGN = /^[.~]|\\|\s|\.[a-z][a-z\d]{0,7}$/i;
 const BASE64 = /^[A-Za-z\d+/]+={0,2}$/;
 /** Padding, or two changes to upper case within words. */
 const RANDOM_TEXT = /=$|[a-z\d+][A-Z].*[a-z\d+][A-Z]/;
+/** A word with an optional number, or an abbreviation such as k8s. Hex and base64 do not split into such parts. */
+const PLAIN_WORD = /^([A-Z]?[a-z]{0,15}\d{0,8}|[A-Z]{1,16}\d{0,8}|[a-z\d]{1,4})$/;
+/** "token" and "secret" are missing, because tokens that people choose often contain them. */
+const FILE_WORD = /^(keys?|(key|token)?file|tokens|conf(ig)?|cert(ificate)?|invitation)\d*$/i;
+
+function describesFile(name: string): boolean {
+  const words = name.split(/[-_.]/);
+  return words.every((word) => PLAIN_WORD.test(word)) && words.some((word) => FILE_WORD.test(word));
+}
 
 function mayBeToken(word: string, folder: string): boolean {
-  if (word.length < TOKEN_CHARACTERS_MIN || PATH_SIGN.test(word)) return false;
+  if (word.length < TOKEN_CHARACTERS_MIN || PATH_SIGN.test(word) || describesFile(word)) return false;
   const firstFolder = /^\/?[^/]+(?=\/)/.exec(word)?.[0];
   if (firstFolder !== undefined && existsSync(resolve(folder, firstFolder))) return false;
   if (word.includes('/')) return BASE64.test(word) && RANDOM_TEXT.test(word);

@@ -88,6 +88,9 @@ const SECRETS = [
   'q-7Vx_0aLkP3mZt9-RwYb2NcE8uHs5Jd',
   '/n4bQgYhMfWWaL+qgxVrQFaO/Txs',
   'correct-horse-battery-staple',
+  'my-own-very-secret-agent-token',
+  `key-${HEX.slice(0, 32)}`,
+  'q-7Vx_key-kP3mZt9-RwYb2NcE8uHs5J',
 ];
 
 test('a secret is told apart from a mistyped path, and from the name of a file that exists', (t) => {
@@ -105,6 +108,8 @@ test('a secret is told apart from a mistyped path, and from the name of a file t
     'C:\\Users\\Alice\\bramble\\agent-token',
     'bramble-agent-token-2',
     'bramble-key',
+    'my-very-long-production-cluster-key-file-name',
+    'k8s_Production2_agent_token_file',
     'bramble-invitation-2.txt',
   ])
     t.is(findMisplacedSecret(path, folder), null, path);
