@@ -1,5 +1,6 @@
 /** Reads what a plan must know besides the two descriptions. It changes nothing, and works without the cluster. */
 
+import { isOutage } from '../../core/client/request/retry.ts';
 import { type Client, connect } from '../../core/index.ts';
 import { type AgentView, readAgentView } from '../../host/installation/agent-view.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
@@ -35,8 +36,8 @@ export interface Facts {
   readonly override: { readonly path: string; readonly description: Description } | null;
   readonly preference: { readonly node: PreferredNode; readonly members: AgentView['nodes'] } | null;
   readonly folder: Forecast | null;
-  /** Whether the cluster is known to have a save of the service. It is read only for a unit without a folder. */
-  readonly hasSave: boolean;
+  /** Whether the service has a save; null if the cluster did not respond. It is read only for a unit without a folder. */
+  readonly hasSave: boolean | null;
   /** Whether the folder has yet to be created, although the adopted unit or the container runs on this node. */
   readonly runsWithoutFolder: boolean;
   /** The warnings from the inspection of the unit, the container and the folder. */
@@ -73,7 +74,9 @@ export async function readFacts(id: UnitId, origin: Facts['origin'], target?: Ta
     folder: null,
     hasSave:
       hasNoFolder &&
-      (await withNodeClient((client) => hasSave(client, lockOfUnit(id)), TIMEOUT_MS).catch(() => false)),
+      (await withNodeClient((client) => hasSave(client, lockOfUnit(id)), TIMEOUT_MS).catch(
+        (error: unknown) => (isOutage(error) ? null : false),
+      )),
     runsWithoutFolder: false,
     findings: [],
   };

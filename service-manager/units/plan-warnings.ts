@@ -109,8 +109,12 @@ function replacedJob({ present, wanted }: Change): string[] {
 }
 
 function missingFolder({ wanted, facts: { hasSave, override } }: Change): string[] {
-  if (!hasSave || (override?.description ?? wanted).folder !== null) return [];
+  if (hasSave === false || (override?.description ?? wanted).folder !== null) return [];
   const { name } = wanted;
+  if (hasSave === null)
+    return [
+      `the cluster did not respond, so it is unknown whether ${name} has a save. If it has one, this node will not start it without --folder, and bramble status will say so.`,
+    ];
   return [
     `this node will not start ${name} without --folder, because the service has a save; ${remedyForMissingFolder(name)}`,
   ];

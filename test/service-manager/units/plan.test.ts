@@ -127,6 +127,12 @@ test('a unit without a folder gets both remedies if its service has a save', (t)
   t.is(warningsOf(null, { ...unit, ...RIGHT }, { hasSave: true }), '');
 });
 
+test('a unit without a folder is warned if the cluster could not say whether there is a save', (t) => {
+  const unit = { unit: 'app' };
+  t.regex(warningsOf(null, unit, { hasSave: null }), /did not respond.* whether notes has a save/);
+  t.is(warningsOf(null, { ...unit, ...RIGHT }, { hasSave: null }), '');
+});
+
 test('a replaced unit or container gets one warning', (t) => {
   for (const origin of ['inventory', 'enable', 'set'] as const)
     for (const present of [{ unit: 'app' }, { container: 'app' }])
