@@ -12,6 +12,7 @@ import { EXIT } from '../../host/process/exit.ts';
 import { stopSignal, untilAborted } from '../../host/process/stop-signal.ts';
 import type { Check } from '../../service-manager/health/check-flags.ts';
 import { monitorHealth } from '../../service-manager/health/health.ts';
+import { refuseFormerHolder } from '../../service-manager/job/inherited-tokens.ts';
 import { type Supervisor, supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 const REGISTERED_POLL_MS = 500;
@@ -26,11 +27,13 @@ interface Instance {
 /** However the command ends, closing the client removes the address. */
 export async function runService(context: Context, ttlMs: number, check: Check | null): Promise<number> {
   if (context.child !== null)
-    return supervise(context, {}, (client, supervisor) =>
-      runCommand({ context, client, ttlMs, check }, supervisor),
-    );
+    return supervise(context, {}, async (client, supervisor) => {
+      await refuseFormerHolder(context, client);
+      return runCommand({ context, client, ttlMs, check }, supervisor);
+    });
   const stop = stopSignal(context);
   const hold = async (client: Client): Promise<number> => {
+    await refuseFormerHolder(context, client);
     await Promise.race([registerWhileHealthy({ context, client, ttlMs, check }, stop), untilAborted(stop)]);
     return EXIT.fine;
   };

@@ -66,7 +66,7 @@ export class Health {
 }
 
 /** Runs `check` until the command ends. Without a check, the node is always healthy. */
-export function monitorHealth(context: Context, check: Check | null): Health {
+export function monitorHealth(context: Context, check: Check | null, env = process.env): Health {
   const health = new Health(check?.failures ?? 1, context.output.message);
   if (check === null) {
     health.record(null);
@@ -77,7 +77,7 @@ export function monitorHealth(context: Context, check: Check | null): Health {
   const repeat = async (): Promise<void> => {
     let isUnhealthy = false;
     while (!stop.signal.aborted) {
-      const failure = await runCheck(check, context.folder, stop.signal);
+      const failure = await runCheck(check, context.folder, stop.signal, env);
       if (stop.signal.aborted) return;
       health.record(failure && describeWithOutput(failure));
       if (health.failed.aborted !== isUnhealthy) writeHealthFile(context, failure);

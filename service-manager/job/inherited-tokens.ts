@@ -73,6 +73,12 @@ export function chainVariables(
   };
 }
 
+/** For a program that must not depend on the locks under which this command was started. */
+export function withoutChain(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { BRAMBLE_LOCK, BRAMBLE_TOKEN, BRAMBLE_OUTER_LOCKS, BRAMBLE_TOKEN_CLUSTERS, ...others } = environment;
+  return others;
+}
+
 /**
  * `own` has the tokens of the client's cluster, and `foreign` those of another. A token with other addresses and no
  * recorded cluster id is in neither.

@@ -10,6 +10,7 @@ import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { readContainer } from '../container/container-flags.ts';
 import { type Health, monitorHealth, runCheck } from '../health/health.ts';
+import { withoutChain } from '../job/inherited-tokens.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { assemble, type Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
@@ -48,6 +49,8 @@ export class Service {
   readonly #options: ServiceOptions;
   readonly #health: Health;
   readonly #folders: Folders | null;
+  /** That of the check and the probe. Like CMD, they outlive the job that has started the service. */
+  readonly #environment = withoutChain(process.env);
   #lastDefect = '';
 
   private constructor(context: Context, name: string, options: ServiceOptions, folders: Folders | null) {
@@ -56,7 +59,7 @@ export class Service {
     this.#options = options;
     this.#folders = folders;
     this.node = context.settings.text('client-name') ?? hostname();
-    this.#health = monitorHealth(context, options.check);
+    this.#health = monitorHealth(context, options.check, this.#environment);
     // Outside a unit, cron would mail it, with any password in it.
     if (options.probe !== null && context.environment.BRAMBLE_UNIT !== undefined)
       notice(context, `Probe: ${options.probe.command}`);
@@ -155,7 +158,8 @@ export class Service {
       ...probe,
       // It is too short to confirm a guess of a password in the command.
       id: hash('sha256', JSON.stringify(probe)).slice(0, 4),
-      run: (signal) => runCheck(probe, this.#context.folder, signal, { ...process.env, ...variables() }),
+      run: (signal) =>
+        runCheck(probe, this.#context.folder, signal, { ...this.#environment, ...variables() }),
     };
   }
 

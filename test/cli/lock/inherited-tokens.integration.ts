@@ -1,10 +1,12 @@
 // Which commands a former holder may still run, with the environment that a real `bramble lock` has given its command.
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import test, { type ExecutionContext } from 'ava';
 import { main } from '#cli/main.ts';
 import { COMMANDS } from '#cli/table.ts';
-import { connectTo, startServer } from '../../support/processes.ts';
+import { connectTo, startServer, temporaryFolder } from '../../support/processes.ts';
 import { DEFAULT_ENVIRONMENT, memoryOutput } from '../support.ts';
 
 type Environment = Record<string, string>;
@@ -98,6 +100,7 @@ for (const version of ['6', '7'])
         ...lines,
         'work retry jobs --all --name q',
         'move wiki',
+        'service register api 127.0.0.1:8080',
         'folder restore wiki last-save',
       ])
         await expect(t, 4, line, as(former));
@@ -135,6 +138,34 @@ test.serial(
   },
 );
 
+test.serial(
+  'service register needs a current token, and the check and probe of elect get none',
+  async (t) => {
+    const server = await startServer(t);
+    const outer = await job(server, 'lock outer');
+    const options = { environment: outer.variables };
+    const register = ['service', 'register', 'api', '127.0.0.1:8080', '--', 'printenv', 'BRAMBLE_LOCK'];
+    const current = await server.run(register, options);
+    t.is(current.code, 0, current.stderr);
+    t.regex(current.stdout.toString(), /^outer$/m);
+    await outer.end();
+    const former = await server.run(register, options);
+    t.deepEqual([former.code, former.stdout.toString()], [4, '']);
+
+    const file = join(temporaryFolder(t), 'seen');
+    const hook = (kind: string) => [
+      `--${kind}`,
+      `echo "${kind} [$BRAMBLE_LOCK$BRAMBLE_TOKEN$BRAMBLE_TOKEN_CLUSTERS] $BRAMBLE_SERVERS" >>"${file}"`,
+    ];
+    const command = ['sh', '-c', 'until grep -q ^probe "$0"; do sleep 0.05; done', file];
+    await server.run(['elect', 'wiki', ...hook('check'), ...hook('probe'), '--', ...command], options);
+    t.deepEqual(
+      new Set(readFileSync(file, 'utf8').trim().split('\n')),
+      new Set([`check [] ${server.address}`, `probe [] ${server.address}`]),
+    );
+  },
+);
+
 test.serial('a token is checked in its cluster under any address, and in no other cluster', async (t) => {
   const [server, other] = await Promise.all([startServer(t), startServer(t)]);
   const outer = await job(server, 'lock outer');
@@ -154,6 +185,8 @@ test.serial('a token is checked in its cluster under any address, and in no othe
     await expect(t, isStale ? 4 : 0, `kv put key x --lock other --servers ${alias}`, outer.variables);
     await expect(t, isStale ? 4 : 0, `kv put key x --servers ${server.address}`, nested.variables);
   }
+  // A token that a script has exported has no recorded cluster, so other addresses do not show that it is foreign.
+  await expect(t, 4, `kv put key x --servers ${alias}`, { ...outer.variables, BRAMBLE_TOKEN_CLUSTERS: '' });
   // After a restore, a cluster with another id has the same addresses.
   const restored = outer.variables.BRAMBLE_TOKEN_CLUSTERS?.replace(/@\w+@/, '@1234@') as string;
   await expect(t, 4, 'kv put key x --lock other', { ...outer.variables, BRAMBLE_TOKEN_CLUSTERS: restored });
