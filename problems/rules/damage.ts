@@ -9,6 +9,9 @@ import { type Finding, type Rule, serverOf, when } from './finding.ts';
 export const countOf = (count: number): string =>
   `${count} ${count === 1 ? 'record or file' : 'records or files'}`;
 
+const RESTART =
+  'first restart the servers one at a time, which restores recent records from their write-ahead logs. If bramble check-disks still finds these lost,';
+
 function lostFinding({ log, start, from, to }: LostFacts): Finding {
   // An owner pastes the remedy into a shell, and the facts may come from an agent that is not authenticated.
   const [name, [first, end, intactCount]] = [
@@ -16,7 +19,8 @@ function lostFinding({ log, start, from, to }: LostFacts): Finding {
     [from, to, from - start].map(Number),
   ];
   const last = name.startsWith('-') ? `-- ${name}` : name;
-  const save = `bramble read --json --from ${Number(start)} --limit ${intactCount} ${last} > ./${name}-before-${first}.jsonl`;
+  // The file becomes the only copy, so a second run must not empty it, and the trim must wait until it is durable.
+  const save = `bramble read --json --from ${Number(start)} --limit ${intactCount} ${last} >> ./${name}-before-${first}.jsonl`;
   const trim = `bramble log trim --before ${end} ${last}`;
   return {
     code: 'records-lost',
@@ -24,8 +28,8 @@ function lostFinding({ log, start, from, to }: LostFacts): Finding {
     detail: to - from === 1 ? `record ${from}` : `records ${from} to ${to - 1}`,
     remedy:
       from > start
-        ? `save the intact records before them, and then trim the log, which deletes those too. An earlier backup may have the lost ones:\n  ${save}\n  ${trim}`
-        : `trim the log, which deletes only the lost records. An earlier backup may have them:\n  ${trim}`,
+        ? `${RESTART} save the intact records before them, and then trim the log, which deletes those too. An earlier backup may have the lost ones:\n  ${save} && sync && ${trim}`
+        : `${RESTART} trim the log, which deletes only the lost records. An earlier backup may have them:\n  ${trim}`,
   };
 }
 

@@ -11,16 +11,17 @@ const problemsOf = (disk: Partial<DiskFacts>) =>
     cluster(server('n1', { disk: { damaged: 0, lostRecords: 0, lost: [], repairs: 0, ...disk } })),
   );
 
-test('the remedy for lost records saves the intact ones before them, and trims no further than necessary', (t) => {
+test('the remedy for lost records tries a restart, and trims only once the intact ones before them are saved', (t) => {
   const remedyOf = (start: number) =>
     problemsOf({ damaged: 2, lostRecords: 2, lost: [{ log: 'readings', start, from: 7, to: 9 }] }).find(
       ({ code }) => code === 'records-lost',
     )?.remedy ?? '';
   t.regex(
     remedyOf(3),
-    /bramble read --json --from 3 --limit 4 readings > .*\n +bramble log trim --before 9 readings$/,
+    /bramble read --json --from 3 --limit 4 readings >> \S+ && sync && bramble log trim --before 9 readings$/,
   );
   t.notRegex(remedyOf(7), /bramble read/);
+  for (const start of [3, 7]) t.regex(remedyOf(start), /^first restart the servers/);
 });
 
 test('a repair is a problem only while it is recent', (t) => {
