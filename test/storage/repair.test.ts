@@ -133,7 +133,20 @@ test('a rewritten log whose header is damaged gets it back with the first copy, 
   const { disk, peer, model } = await twoCopies(40, 20, '.'.repeat(30_000));
   const [index] = disk.paths('.index') as [string];
   t.not(index, INDEX);
-  t.true((await heal(flipped(disk, index, 33), peer, model)) < 10);
+  t.true((await heal(flipped(flipped(disk, index, 33), index, 34), peer, model)) < 10);
+});
+
+test('a flipped bit in the header of a rewritten log is corrected without a copy', async (t) => {
+  const { disk, peer, model } = await twoCopies(8, 5, '.'.repeat(100_000));
+  const [index] = disk.paths('.index') as [string];
+  t.not(index, INDEX);
+  for (const at of [0, 33, 55]) {
+    for (const logsCheckedMax of [100, 0]) {
+      const damaged = flipped(disk, index, at);
+      t.is(await heal(damaged, peer, model, logsCheckedMax), 0);
+      t.deepEqual(damaged.get(index), disk.get(index));
+    }
+  }
 });
 
 test('an unreadable block in the middle of a log costs only its records', async (t) => {
@@ -205,7 +218,8 @@ test('a power cut at any step of a repair leaves the intact records intact, and 
     [INDEX, 20],
   ] as const) {
     for (let call = 1, hasCrashed = true; hasCrashed; call++) {
-      const damaged = flipped(disk, path, at);
+      // One bit of a header would be corrected without a copy.
+      const damaged = flipped(flipped(disk, path, at), path, at + 1);
       const { storage, finishCheck } = await start(damaged);
       await finishCheck();
       damaged.crashAt = damaged.calls + call;
@@ -239,6 +253,19 @@ test('damage and repairs are remembered across a restart, and a healthy check af
   await second.step();
   const { integrity } = (await start(rebooted.reboot())).storage;
   t.deepEqual(integrity.damage, []);
+  t.like(integrity.report, { repairCount: 1, repairedAtMs: 5_000 });
+});
+
+test('damaged records that the replay of the WAL rewrites count as repaired', async (t) => {
+  const { disk, model } = await twoCopies(6);
+  const first = await start(disk);
+  first.storage.applyFiles([model.append(1, 'new')]);
+  await first.storage.filesWritten();
+  disk.put(DATA, disk.get(DATA).fill(0, 44, 50));
+  await first.finishCheck();
+  await first.storage.close();
+  const { integrity } = (await start(disk.reboot())).storage;
+  t.like(integrity.damage, [{ from: 5, to: 6 }]);
   t.like(integrity.report, { repairCount: 1, repairedAtMs: 5_000 });
 });
 

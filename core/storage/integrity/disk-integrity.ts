@@ -83,9 +83,10 @@ export class DiskIntegrity implements Integrity {
     damage.repairCount += this.#saved.repairCount + (options.checks === null ? 1 : 0);
     for (const [id, from, to] of this.#saved.damaged) {
       const log = records.log(id);
-      // The replay of the WAL rewrites the records beyond the snapshot.
-      if (log !== null && from < log.written.ordinal)
-        damage.set(log, { from, to: Math.min(to, log.written.ordinal) }, 'damaged');
+      // The replay of the WAL rewrites the records beyond the snapshot, which repairs them.
+      const replayedFrom = Math.min(to, Math.max(from, log?.written.ordinal ?? 0));
+      damage.repairCount += to - replayedFrom;
+      if (log !== null && from < replayedFrom) damage.set(log, { from, to: replayedFrom }, 'damaged');
     }
     this.#scrubber = new Scrubber(records, this.#uncached, clock, {
       ownFiles: () => storage.ownFiles(),

@@ -40,7 +40,7 @@
  * - Names in files/ may be missing or outdated, and are repaired.
  */
 
-import { decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
+import { type Decoded, decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { FILE_CHUNK_BYTES, RECORDS_SYNC_BYTES } from '../../base/limits.ts';
 import { INDEX_ENTRY_BYTES, TIMED_ENTRY_BYTES } from '../../base/record-page.ts';
@@ -160,11 +160,8 @@ export function encodeHeader({ id, generation }: SegmentName, base: Position): U
   return new Writer().raw(checksummed).u32(crc32c(checksummed)).raw(rest).finish();
 }
 
-/** Returns where the segment begins, as its header says. Throws a DamageError if the header is not valid. */
-export async function readHeader(files: FileSource, segment: SegmentName): Promise<Position> {
-  const path = indexPath(segment);
-  const bytes = await readExactly(files, path, 0, HEADER_BYTES);
-  const decoded = decode(bytes, (reader) => {
+function decodeHeader(bytes: Uint8Array, segment: SegmentName): Decoded<Position> {
+  return decode(bytes, (reader) => {
     if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) reader.fail('not an index of records');
     const [version, , id, generation] = [reader.u32(), reader.u32(), reader.u64(), reader.u64()];
     const base = { ordinal: reader.u64(), bytes: reader.u64(), chain: reader.u32() };
@@ -177,6 +174,37 @@ export async function readHeader(files: FileSource, segment: SegmentName): Promi
     reader.raw(reader.remaining);
     return base;
   });
+}
+
+/** Whether the header is valid as it is stored. */
+export async function hasValidHeader(files: FileSource, segment: SegmentName): Promise<boolean> {
+  const { bytes, gap } = await readPart(files, indexPath(segment), 0, HEADER_BYTES);
+  return gap === null && decodeHeader(bytes, segment).ok;
+}
+
+/**
+ * Corrects one flipped bit, since no record of a trimmed log can be found without the header. That is unambiguous,
+ * because two headers with valid checksums differ in at least six bits.
+ */
+function correctedHeader(bytes: Uint8Array): Uint8Array {
+  const isValid = (header: Uint8Array): boolean =>
+    crc32c(header, 0, 0, HEADER_CHECKSUMMED_BYTES) ===
+    new DataView(header.buffer, header.byteOffset).getUint32(HEADER_CHECKSUMMED_BYTES, true);
+  if (isValid(bytes)) return bytes;
+  for (const [at, byte] of bytes.entries()) {
+    for (let bit = 0; bit < 8; bit++) {
+      const corrected = bytes.with(at, byte ^ (1 << bit));
+      if (isValid(corrected)) return corrected;
+    }
+  }
+  return bytes;
+}
+
+/** Returns where the segment begins, as its header says. Throws a DamageError if the header is beyond correction. */
+export async function readHeader(files: FileSource, segment: SegmentName): Promise<Position> {
+  const path = indexPath(segment);
+  const bytes = await readExactly(files, path, 0, HEADER_BYTES);
+  const decoded = decodeHeader(correctedHeader(bytes), segment);
   if (!decoded.ok) throw new DamageError(decoded.problem, path, 0);
   return decoded.value;
 }

@@ -17,12 +17,12 @@ import {
   dataPath,
   encodeHeader,
   encodePosition,
+  hasValidHeader,
   indexOffset,
   indexPath,
   loadBase,
   newSegment,
   type Position,
-  readHeader,
   type Segment,
   STORE_DIRECTORY,
   syncSegment,
@@ -63,7 +63,7 @@ export class RecordRepair {
 
   /** What an index lacks of the things that are known without a copy: its header, and the log's end. */
   async #missingPatches(source: FileSource, log: Log, segment: Segment, base: Position): Promise<Patch[]> {
-    const hasHeader = (await unlessDamaged(readHeader(source, segment))) !== null;
+    const hasHeader = await hasValidHeader(source, segment);
     const patches = hasHeader ? [] : [{ at: 0, bytes: encodeHeader(segment, base) }];
     // Without the last entry, the next record that is appended could not be verified.
     const [end] = segment === lastSegment(log) ? positionPatch(segment, base, log.written) : [];
