@@ -66,7 +66,8 @@ test('the reference has every call of a client', async (t) => {
     Object.getOwnPropertyNames(owner.constructor === Object ? owner : Object.getPrototypeOf(owner)).filter(
       (name) => name !== 'constructor' && typeof Reflect.get(owner, name) === 'function',
     );
-  const parts = Object.entries(client).filter(([name]) => name !== 'clock');
+  // The clock has no calls to the cluster, and only the commands use the outer tokens.
+  const parts = Object.entries(client).filter(([name]) => !['clock', 'outerTokens'].includes(name));
   const calls = parts.flatMap(([part, value]) => methods(value).map((name) => `${part}.${name}`));
   // The object behind client.logs also implements client.append, client.read and client.tail.
   const isAlias = (call: string): boolean => call.startsWith('logs.') && call.slice(5) in client;

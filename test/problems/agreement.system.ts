@@ -8,7 +8,7 @@ import { diagnose } from '#node-manager/diagnosis/diagnosis.ts';
 import { problemFindings } from '#node-manager/doctor/problems.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { problemValues } from '../../agent/metrics/problem-values.ts';
-import type { Facts, ServerFacts } from '../../problems/facts.ts';
+import type { DiskFacts, Facts, ServerFacts } from '../../problems/facts.ts';
 import { findProblems } from '../../problems/find.ts';
 import { hears, serverOf } from '../../problems/rules/finding.ts';
 import { CODES, LEVEL_VALUES, PROBLEMS, type Surface } from '../../problems/table.ts';
@@ -23,11 +23,27 @@ const STEPS = 4 + Math.max(...CODES.map((code) => PROBLEMS[code].alert?.forSecon
 
 type Observed = Pick<Incident, 'facts' | 'samples'> & { readonly services?: Situation };
 
+function diskMetrics({ damaged, lostRecords, lost, repairs, repairedMsAgo }: DiskFacts): object {
+  const ranges = lost.flatMap(({ log, start, from, to }) => [
+    [`lost_log_start.${log}`, start],
+    [`lost_from.${log}`, from],
+    [`lost_to.${log}`, to],
+  ]);
+  return {
+    damaged_records: damaged,
+    lost_records: lostRecords,
+    disk_repairs: repairs,
+    ...(repairedMsAgo !== undefined && { disk_repaired_ago_ms: repairedMsAgo }),
+    ...Object.fromEntries(ranges),
+  };
+}
+
 function serverMetrics(server: ServerFacts, more: object): { name: string; value: number }[] {
   const values = {
     not_serving: Number(server.isNotServing ?? 0),
     disk_space_state: [undefined, 'low', 'full'].indexOf(server.space),
     disk_stalled_ms: server.diskStalledMs ?? 0,
+    ...(server.disk && diskMetrics(server.disk)),
     ...more,
   };
   const tables = (server.tables ?? []).flatMap(({ table, used, limit }) => [

@@ -124,8 +124,8 @@ def test_a_watcher_resumes_from_a_cursor_only_in_its_cluster(client: bramble.Cli
     revision = client.put(f"{name}/a", "v")
     client.put(f"{name}/b", "v")
     first = next(client.watch(name))
-    assert first == (f"{name}/a", "v", revision)
     assert next(client.watch(name, since=first.cursor)).key == f"{name}/b"
+    assert first == (f"{name}/a", "v", revision)
     foreign = f"{revision}@{'0' * 32}"
     with pytest.raises(bramble.Error, match="may have missed deletions"):
         next(client.watch(name, since=foreign))

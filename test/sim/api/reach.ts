@@ -39,8 +39,11 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'handle.release': ['ReleaseOptions'],
 };
 
-/** The recipes only combine other calls, and have their own simulation (`npm run sim -- --recipes`). */
-const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'queues', 'jobs'];
+/**
+ * Only the commands use the outer tokens. The recipes only combine other calls, and have their own simulation
+ * (`npm run sim -- --recipes`).
+ */
+const UNCOVERED_PARTS = ['clock', 'outerTokens', 'elections', 'services', 'consumers', 'queues', 'jobs'];
 
 /** The object behind `client.logs` has these methods for the consumers. Its type omits them, so they are not calls. */
 const INTERNAL_METHODS = ['client.logs.batches'];
