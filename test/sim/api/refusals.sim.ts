@@ -19,8 +19,7 @@ const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
   'below-window': 'a server drops such a request without a response',
   'bad-keep': 'the library refuses a limit of 0, and the wire format has no way to send one',
   'lease-of-another-lock': 'the library refuses it first, unless two clients use one name at the same moment',
-  'release-pending':
-    'it needs a leader change right after a release; deferred-releases.integration.ts has one',
+  'release-pending': 'it needs a leader change right after a release; deferred-releases.sim.ts has one',
 };
 
 /**
