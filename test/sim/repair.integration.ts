@@ -4,6 +4,7 @@ import test from 'ava';
 import { RefusedError } from '#core/base/errors.ts';
 import { DISK_CHECK_EVERY_MS } from '#core/base/timeouts.ts';
 import type { Client } from '#core/client/client.ts';
+import { runSeed } from '#sim/cli/run-seed.ts';
 import { DATA, type ServerProcess } from '#sim/world/server-process.ts';
 import { Cluster, inCluster, simulated } from '../support/simulated.ts';
 
@@ -212,3 +213,8 @@ test('after a week, an idle server finds a damaged snapshot and WAL, and rewrite
     cluster.advance(1_000);
     t.is(server.diskId, diskId);
   }));
+
+test('a server that fetches its first snapshot knows no members, and so reports no damaged record as lost', async (t) => {
+  for (const seed of [1_578_391_861_076, 1_578_391_861_136])
+    t.is((await runSeed(seed, { scenarios: ['damage'] })).failure, null);
+});

@@ -11,6 +11,7 @@
 
 import type { Logger } from '../../base/ports.ts';
 import { DISK_CHECK_EVERY_MS, LOST_RETRY_MS, REPAIR_RETRY_MS } from '../../base/timeouts.ts';
+import { isVoter } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { CopyRequest, DamagedRecords, Integrity } from '../../storage/interface.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
@@ -121,9 +122,15 @@ export class Repair {
     return configuration.members.map(({ node }) => node).filter((node) => node !== self.node);
   }
 
+  /** A server that has no leader, or that is catching up, may have an old configuration or none. */
+  get #knowsAllMembers(): boolean {
+    const { raft, snapshots } = this.#options;
+    return raft.leader !== null && isVoter(raft.configuration, raft.self) && !snapshots.isFetching;
+  }
+
   /** Resolves to the offset at which to continue, or to null if no member has answered. */
   async #fetch(request: CopyRequest): Promise<number | null> {
-    const { integrity, raft } = this.#options;
+    const { integrity } = this.#options;
     const helper = this.#others.find((node) => node === this.#lastHelper);
     this.#lastHelper = null;
     const lacksUntil = new Map<string, number>();
@@ -132,8 +139,7 @@ export class Repair {
       (await this.#ask(this.#others, request, lacksUntil));
     if (repairedUntil !== null) return repairedUntil;
     const to = Math.min(request.to, ...lacksUntil.values());
-    // Without a leader, this server may not know all members.
-    if (raft.leader !== null && this.#others.every((node) => lacksUntil.has(node)))
+    if (this.#knowsAllMembers && this.#others.every((node) => lacksUntil.has(node)))
       integrity.markLost(request.id, { from: request.from, to });
     else if (lacksUntil.size === 0) return null;
     return to;
