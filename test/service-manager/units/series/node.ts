@@ -76,7 +76,7 @@ export async function loadBuild(checkout: string): Promise<Build> {
       message: (text) => void messages.push(text),
       onClosed: () => {},
     };
-    const stdin = () => Readable.from(JSON.stringify(input));
+    const stdin = () => Readable.from([Buffer.from(JSON.stringify(input))]);
     const code = await main(argv, { commands, output, stdin, environment: {}, folder: FOLDERS });
     return { code, json: printed[0], messages };
   };
