@@ -49,4 +49,9 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'From cluster version 7 on, the id of a key’s event also names the cluster.',
     edits: [['/^id: (\\d+)$/gm', '/^id: (.+)$/gm']],
   },
+  {
+    kind: 'corrected',
+    reason: 'A command with a stale inherited token no longer writes under another lock.',
+    edits: [skip('append --lock of another lock does not use the token')],
+  },
 ];
