@@ -11,7 +11,7 @@ import { nodeCrypto, nodeEntropy } from '#core/node/crypto.ts';
 import { createEndpoint } from '#core/transport/endpoint.ts';
 import type { DatagramSocket } from '#core/transport/interface.ts';
 import { openUdpSocket, type UdpSocket } from '#core/transport/udp.ts';
-import { encodeRequest } from '#core/wire/client-codec.ts';
+import { decodeRequest, encodeRequest } from '#core/wire/client-codec.ts';
 import { decodeHeader, encodeHeader, type KeyClass, nonceOf } from '#core/wire/frame.ts';
 import { encodeHello, NO_CLUSTER_ID, openHello } from '#core/wire/hello.ts';
 import { clientKeyRing, helloKey, parseKeyFile, trafficKey } from '#core/wire/keys.ts';
@@ -191,9 +191,9 @@ export class Hostile {
         return this.#sender().seal(encodeMessageFrame(prng.bytes(prng.between(1, 100))));
       case 8:
       case 9:
-        return this.#sender().seal(encodeMessageFrame(mutated(prng, this.#request())));
+        return this.#sender().seal(encodeMessageFrame(this.#request({ isMutated: true })));
       case 10:
-        return this.#sender().seal(encodeMessageFrame(this.#request()));
+        return this.#sender().seal(encodeMessageFrame(this.#request({ isMutated: false })));
       case 11:
         return this.#neverComplete();
       case 12:
@@ -226,10 +226,16 @@ export class Hostile {
     return prng.chance(0.2) ? mutated(prng, hello) : hello;
   }
 
-  /** A well-formed request for a session that does not exist. */
-  #request(): Uint8Array {
-    const made = request(this.#prng);
-    return encodeRequest({ ...made, session: 2 ** 40 + this.#prng.u32() });
+  /**
+   * A request for a session that does not exist. It is never a valid request for a check of the disk, which needs no
+   * session, and whose result the server rightly records.
+   */
+  #request(options: { readonly isMutated: boolean }): Uint8Array {
+    const prng = this.#prng;
+    const wellFormed = encodeRequest({ ...request(prng), session: 2 ** 40 + prng.u32() });
+    const bytes = options.isMutated ? mutated(prng, wellFormed) : wellFormed;
+    const decoded = decodeRequest(bytes);
+    return decoded.ok && decoded.value.body.type === 'check-disk' ? this.#request(options) : bytes;
   }
 
   /** The first fragments of large messages that are never completed. */
