@@ -155,6 +155,22 @@ test('an unreadable block in the middle of a log costs only its records', async 
   t.is(await heal(disk, peer, model), 5);
 });
 
+test('a full disk that interrupts the clearing of an unreadable block leaves no zeros after the records', async (t) => {
+  const { disk, peer } = await twoCopies(6);
+  const { length } = disk.get(DATA);
+  disk.spoil(DATA, 0);
+  const { storage, finishCheck } = await start(disk);
+  await finishCheck();
+  disk.intercept = () => {
+    disk.intercept = () => {};
+    disk.put(DATA, new Uint8Array(length + 512));
+    throw Object.assign(new Error('no space'), { code: 'ENOSPC' });
+  };
+  await t.throwsAsync(repair(storage, peer), { message: /refused/ });
+  await repair(storage, peer);
+  t.is(disk.get(DATA).length, length);
+});
+
 test('records can be appended and read whatever has happened to the end of the files', async (t) => {
   const harms: ((disk: FaultyFileSystem) => void)[] = [
     (disk) => [DATA, INDEX, `${DIRECTORY}/files/a`].forEach((path) => void disk.drop(path)),

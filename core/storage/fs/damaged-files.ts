@@ -94,8 +94,12 @@ export async function clearUnreadable(
       await readRange(file, start, BLOCK_BYTES);
     } catch (error) {
       if (!isUnreadable(error)) throw error;
-      await file.write(new Uint8Array(BLOCK_BYTES), start);
-      if (start + BLOCK_BYTES > fileBytes) await file.truncate(fileBytes);
+      try {
+        await file.write(new Uint8Array(BLOCK_BYTES), start);
+      } finally {
+        // On a full disk, a part of the block may have been written.
+        if (start + BLOCK_BYTES > fileBytes) await file.truncate(fileBytes);
+      }
       isCleared = true;
     }
   }
