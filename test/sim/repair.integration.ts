@@ -156,6 +156,17 @@ test('a record that no member has is lost: reads and backups name it, and a new 
     t.is(metric(cluster.leader!, 'lost_records'), 0);
   }, SETTINGS));
 
+test('retention by size continues past lost records, and removes them', (t) =>
+  inCluster(async ({ cluster, a, until }) => {
+    await fill(cluster, a);
+    const lost = Array.from({ length: 30 }, (_, at) => 20 + at);
+    for (const server of cluster.servers) damage(server, ...lost);
+    await a.logs.trim('old', 5);
+    await a.logs.keep('old', { bytes: 160 });
+    await until(() => cluster.leader?.server?.inside.machine.log('old')?.start === 50);
+    t.deepEqual(await textsOf(a, 50), TEXTS.slice(50));
+  }, SETTINGS));
+
 test('a check on command finds the damage that no read has met, and waits for its repair', (t) =>
   inCluster(async ({ cluster, a }) => {
     await fill(cluster, a);

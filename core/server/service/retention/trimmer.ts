@@ -11,6 +11,7 @@
  */
 
 import { Deadlines } from '../../../base/deadlines.ts';
+import { DamagedRecordsError } from '../../../base/errors.ts';
 import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Timer } from '../../../base/ports.ts';
 import { RECHECK_MS, TRIM_EVERY_MS } from '../../../base/timeouts.ts';
@@ -162,12 +163,12 @@ export class Trimmer {
     if (limitBytes === undefined) return 0;
     const { id, name, start, count, bytes } = log;
     const cached = this.#trimmed.get(name);
-    const bytesBefore = async (offset: number): Promise<number> =>
-      (await this.#options.storage.recordsBefore(id, offset)).bytes;
     try {
       // Without this cache, each check would read one file per log.
       const trimmed =
-        cached?.id === id && cached.start === start ? cached : { id, start, bytes: await bytesBefore(start) };
+        cached?.id === id && cached.start === start
+          ? cached
+          : { id, start, bytes: (await this.#boundaryFrom(id, start)).bytes };
       this.#trimmed.set(name, trimmed);
       if (bytes - trimmed.bytes <= limitBytes) return 0;
       let low = start;
@@ -175,14 +176,24 @@ export class Trimmer {
       let high = count - 1;
       while (low < high) {
         const middle = Math.floor((low + high) / 2);
-        if (bytes - (await bytesBefore(middle)) <= limitBytes / 2) high = middle;
+        if (bytes - (await this.#boundaryFrom(id, middle)).bytes <= limitBytes / 2) high = middle;
         else low = middle + 1;
       }
-      return low;
+      return (await this.#boundaryFrom(id, low)).offset;
     } catch {
       // A client may have trimmed or deleted the log meanwhile. Otherwise the next check retries.
       this.#checks.add(name, this.#options.time.now());
       return 0;
+    }
+  }
+
+  /** The first offset from `offset` on whose position is known. Inside a run of lost records, none is. */
+  async #boundaryFrom(id: number, offset: number): Promise<{ offset: number; bytes: number }> {
+    try {
+      return { offset, bytes: (await this.#options.storage.recordsBefore(id, offset)).bytes };
+    } catch (error) {
+      if (!(error instanceof DamagedRecordsError && error.isLost && error.to > offset)) throw error;
+      return this.#boundaryFrom(id, error.to);
     }
   }
 }
