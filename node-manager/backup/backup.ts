@@ -164,7 +164,7 @@ export async function copyLogs(
   let isPinned = true;
   const read: ReadPage = async ({ id, name, count }, from) => {
     try {
-      if (isPinned) return await client.timedRecordsOf(index, { id, from });
+      if (isPinned) return await client.timedRecordsOf(index, { id, from, name });
     } catch (error) {
       // A new leader has not pinned the records.
       if (!(error instanceof RefusedError && error.reason === 'history-trimmed')) throw error;

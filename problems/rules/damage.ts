@@ -10,7 +10,12 @@ export const countOf = (count: number): string =>
   `${count} ${count === 1 ? 'record or file' : 'records or files'}`;
 
 const RESTART =
-  'first restart the servers one at a time, which restores recent records from their write-ahead logs. If bramble check-disks still finds these lost,';
+  'restart the servers one at a time, which restores recent records from their write-ahead logs. If bramble check-disks still finds these lost,';
+
+/** The logs in which a service saves its folder (service-manager/folder/format.ts). */
+const FOLDER_LOG = /\.folder-\d$/;
+const FOLDER_CAUTION =
+  'this log holds a save of a service’s folder, which cannot be restored after a trim, so keep that service’s node running, since it has the files. Then ';
 
 function lostFinding({ log, start, from, to }: LostFacts): Finding {
   // An owner pastes the remedy into a shell, and the facts may come from an agent that is not authenticated.
@@ -22,14 +27,15 @@ function lostFinding({ log, start, from, to }: LostFacts): Finding {
   // The file becomes the only copy, so a second run must not empty it, and the trim must wait until it is durable.
   const save = `bramble read --json --from ${Number(start)} --limit ${intactCount} ${last} >> ./${name}-before-${first}.jsonl`;
   const trim = `bramble log trim --before ${end} ${last}`;
+  const opening = FOLDER_LOG.test(name) ? FOLDER_CAUTION + RESTART : `first ${RESTART}`;
   return {
     code: 'records-lost',
     name: log,
     detail: to - from === 1 ? `record ${from}` : `records ${from} to ${to - 1}`,
     remedy:
       from > start
-        ? `${RESTART} save the intact records before them, and then trim the log, which deletes those too. An earlier backup may have the lost ones:\n  ${save} && sync && ${trim}`
-        : `${RESTART} trim the log, which deletes only the lost records. An earlier backup may have them:\n  ${trim}`,
+        ? `${opening} save the intact records before them, and then trim the log, which deletes those too. An earlier backup may have the lost ones:\n  ${save} && sync && ${trim}`
+        : `${opening} trim the log, which deletes only the lost records. An earlier backup may have them:\n  ${trim}`,
   };
 }
 

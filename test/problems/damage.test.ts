@@ -1,6 +1,7 @@
 // The problems of damaged disks, and the commands in the remedy for lost records.
 
 import test from 'ava';
+import { logName } from '#service-manager/folder/format.ts';
 import type { DiskFacts } from '../../problems/facts.ts';
 import { findProblems } from '../../problems/find.ts';
 import { LIMITS } from '../../problems/limits.ts';
@@ -22,6 +23,12 @@ test('the remedy for lost records tries a restart, and trims only once the intac
   );
   t.notRegex(remedyOf(7), /bramble read/);
   for (const start of [3, 7]) t.regex(remedyOf(start), /^first restart the servers/);
+});
+
+test('the remedy for the log of a saved folder says that the trim invalidates the save', (t) => {
+  const lost = [{ log: logName('web', 1), start: 0, from: 7, to: 9 }];
+  const found = problemsOf({ damaged: 2, lostRecords: 2, lost }).find(({ code }) => code === 'records-lost');
+  t.regex(found?.remedy ?? '', /cannot be restored after a trim.* Then restart the servers/);
 });
 
 test('a repair is a problem only while it is recent', (t) => {

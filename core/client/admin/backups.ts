@@ -21,9 +21,10 @@ export async function readState(reader: Reader): Promise<Uint8Array> {
 export async function readRecords(
   reader: Reader,
   index: number,
-  { id, from }: { readonly id: number; readonly from: number },
+  { id, from, name }: { readonly id: number; readonly from: number; readonly name?: string },
 ): Promise<TimedRecord[]> {
-  const errorContext = { action: `Cannot back up the records of log ${id} from ${from}` };
+  const log = name === undefined ? id : `"${name}"`;
+  const errorContext = { action: `Cannot back up the records of log ${log} from ${from}` };
   const body = { type: 'backup-records', index, log: id, from, times: true } as const;
   const { records, times = [] } = await reader.read(errorContext, body);
   return timedRecords({ records, times });
