@@ -7,16 +7,23 @@
 // which takes as long as the rest of the startup.
 
 import { statSync } from 'node:fs';
-import { enableCompileCache } from 'node:module';
+import module from 'node:module';
 import process from 'node:process';
 import { isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
+import nodeVersionProblem from '../core/node-version.cjs';
+
+const problem = nodeVersionProblem(process.versions);
+if (problem !== null) {
+  process.stderr.write(`${problem}\n`);
+  process.exit(78);
+}
 
 if (!isSea()) {
   const packages = fileURLToPath(new URL('../node_modules', import.meta.url));
   const owner = statSync(packages, { throwIfNoEntry: false })?.uid;
   if (process.getuid === undefined || owner === process.getuid())
-    enableCompileCache(`${packages}/.cache/bramble`);
+    module.enableCompileCache(`${packages}/.cache/bramble`);
 }
 
 // A dynamic import, because static imports are compiled before the cache is enabled.

@@ -18,6 +18,7 @@ test('the command, the library and npm ci name the Node that both manifests decl
   t.deepEqual(library.engines, manifest.engines);
   for (const [node, entry, exitCode] of [
     ['26.14.9', 'bin/bramble.cjs', 78],
+    ['26.0.0', 'bin/main.js', 78],
     ['24.20.0', 'core/index.mjs', 1],
     ['20.19.2', '.ci/prepare.cjs', 1],
   ] as const) {
