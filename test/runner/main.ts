@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { compileCache, ROOT } from './compile-cache.ts';
 import { CAPACITY_PER_CORE, CHECKS, inStartOrder, type Job, jobOf, PREPARE, shardOf } from './jobs.ts';
 import { KINDS, kindOf, kindsNamed } from './kinds.ts';
-import { failedFiles, type Outcome, outcomeOf } from './outcome.ts';
+import { failedFiles, filesOfFailedTests, type Outcome, outcomeOf } from './outcome.ts';
 import { CommitRecord, type Progress } from './record.ts';
 import { schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
@@ -116,7 +116,8 @@ function planOf(args: string[]): Plan | null {
   };
 }
 
-const children = new Set<ChildProcess>();
+/** The running jobs, with their output so far. */
+const children = new Map<ChildProcess, { readonly job: Job; output: string }>();
 
 /** Resolves to the job's output and whether it succeeded. */
 function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
@@ -127,12 +128,12 @@ function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
     ...job.environment,
   };
   const child = spawn(program, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
-  children.add(child);
+  const running = { job, output: '' };
+  children.set(child, running);
   if (job.isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
-  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      output += text;
+      running.output += text;
       if (isStreamed) process.stdout.write(text);
     });
   }
@@ -140,7 +141,7 @@ function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
     child.on('error', (error) => resolve([error.message, false]));
     child.on('close', (code) => {
       children.delete(child);
-      resolve([output, code === 0]);
+      resolve([running.output, code === 0]);
     });
   });
 }
@@ -181,8 +182,17 @@ async function run(plan: Plan): Promise<number> {
   const saveProgress = (): void => {
     if (isGate) record?.saveProgress({ passed, elapsedMs: (earlier?.elapsedMs ?? 0) + performance.now() });
   };
-  // The time until an interruption counts too.
-  process.on('exit', (code) => (code === 0 && isGate ? record?.deleteProgress() : saveProgress()));
+  process.on('exit', (code) => {
+    if (code === 0 && isGate) return record?.deleteProgress();
+    // An interruption erases neither the time until then, nor a test that has failed in an unfinished file.
+    saveProgress();
+    const failures = [...children.values()].flatMap(({ job, output }) =>
+      filesOfFailedTests(job.name, output),
+    );
+    if (failures.length === 0) return;
+    if (record?.isCurrent) record.addFailures(failures);
+    console.log(`Failed before the interruption: ${failures.join('; ')}`);
+  });
   await schedule(jobs, capacity, async (job) => {
     const [outcome, line] = await runJob(job, plan);
     outcomes.set(job.name, outcome);
@@ -190,7 +200,8 @@ async function run(plan: Plan): Promise<number> {
       if (outcome.failed === 0) passed[job.name] = outcome;
       else record.addFailures(failedFiles(job.name, outcome));
       saveProgress();
-    }
+    } else if (isGate && record !== null)
+      console.log(`The checkout has changed, so ${job.name} is not recorded.`);
     if (line !== null) console.log(`${`[${outcomes.size}/${total}]`.padStart(9)} ${line}`);
   });
   return summarize(outcomes, plan);
@@ -224,10 +235,10 @@ function summarize(outcomes: ReadonlyMap<string, Outcome>, plan: Plan): number {
   return isEmpty || failed > 0 ? 1 : 0;
 }
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => {
     // On SIGINT ava stops its workers.
-    for (const child of children) child.kill('SIGINT');
+    for (const child of children.keys()) child.kill('SIGINT');
     process.exit(128 + constants.signals[signal]);
   });
 }

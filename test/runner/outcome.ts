@@ -34,8 +34,16 @@ export function outcomeOf(output: string, succeeded: boolean): Outcome {
   };
 }
 
-/** The files that a failed job blames. In a shared process, each title begins with its file. */
+/** The files whose tests have failed so far. In a shared process, each title begins with its file. */
+export function filesOfFailedTests(job: string, output: string): string[] {
+  const lines = stripVTControlCharacters(output).matchAll(/^ {2}[✘×] \[fail\]: (?:(test\/\S+\.ts) › )?/gm);
+  return [...new Set(lines.map(([, file]) => file ?? job))];
+}
+
+/** The files that a failed job blames. An error outside any test has no title, so only its stack can name a file. */
 export function failedFiles(job: string, { details }: Outcome): string[] {
-  const named = details.match(/(?<=^ {2}[✘×] \[fail\]: )test\/\S+\.ts(?= › )/gm);
-  return named === null ? [job] : [...new Set(named)];
+  const [, ...errors] = details.split(/^ {2}(?:Unhandled rejection|Uncaught exception) in /m);
+  const thrown = errors.map((error) => /test\/\S+\.test\.ts(?=:\d)/.exec(error)?.[0] ?? job);
+  const files = new Set([...filesOfFailedTests(job, details), ...thrown]);
+  return files.size === 0 ? [job] : [...files];
 }

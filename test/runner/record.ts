@@ -24,13 +24,11 @@ export interface Progress {
 }
 
 /** Returns null outside a clone, and if the checkout differs from its commit. */
-function cleanCommit(): string | null {
+function cleanCommit(untrackedFiles: 'normal' | 'no'): string | null {
   // safe.directory: another user may have made the clone.
   const options = ['--no-optional-locks', '-c', 'safe.directory=*'];
-  const status = spawnSync('git', [...options, 'status', '--porcelain=v2', '--branch'], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
+  const command = ['status', '--porcelain=v2', '--branch', `--untracked-files=${untrackedFiles}`];
+  const status = spawnSync('git', [...options, ...command], { cwd: ROOT, encoding: 'utf8' });
   if (status.status !== 0 || /^[^#\n]/m.test(status.stdout)) return null;
   return /^# branch\.oid (\w+)$/m.exec(status.stdout)?.[1] ?? null;
 }
@@ -42,7 +40,7 @@ export class CommitRecord {
 
   /** Runs with an equal `selection` continue each other. */
   static open(selection: unknown): CommitRecord | null {
-    const commit = cleanCommit();
+    const commit = cleanCommit('normal');
     return commit === null ? null : new CommitRecord(commit, selection);
   }
 
@@ -54,9 +52,12 @@ export class CommitRecord {
     this.#progressPath = join(folder, `${hash('sha256', JSON.stringify(selection))}.json`);
   }
 
-  /** False once the checkout has changed, because a result may then belong to other code. */
+  /**
+   * False once a tracked file has changed, because a result may then belong to other code. A new file changes nothing,
+   * since the tests are already selected.
+   */
   get isCurrent(): boolean {
-    return cleanCommit() === this.#commit;
+    return cleanCommit('no') === this.#commit;
   }
 
   /** The files that have failed in any run on this commit. */

@@ -155,13 +155,39 @@ test.serial('runner: an interrupted run resumes with the same settings, and adds
 });
 
 test.serial('runner: records nothing about a checkout that differs from its commit', async (t) => {
-  const edits = `(await import('node:fs')).writeFileSync('new.ts', ''); ${PASSING}`;
+  const edits = `if (process.env.FAILS) (await import('node:fs')).appendFileSync('package.json', ' '); ${PASSING}`;
   const { folder, run } = clone(t, ['flaky.soak'], { 'a/edits.soak.ts': edits });
   const serially = ['--tier', 'long', '-c', '1'];
-  await run({ FAILS: 'flaky.soak' }, serially);
+  t.regex((await run({ FAILS: 'flaky.soak' }, serially)).text, /checkout has changed/);
   t.regex((await run({ FAILS: 'flaky.soak' })).text, /cannot be resumed/);
-  rmSync(join(folder, 'new.ts'));
+  execSync('git checkout -q .', { cwd: folder });
   t.like(await run({}, serially), { code: 0, ran: 'edits flaky' });
+});
+
+test.serial('runner: neither a hangup nor a new file erases the failure of an unfinished file', async (t) => {
+  const journey = `test.serial('fails', (t) => t.falsy(process.env.FAILS));
+test.serial('waits', async (t) => { while (process.env.FAILS) await new Promise((wake) => setTimeout(wake, 50)); t.pass(); });`;
+  const { folder, run } = clone(t, [], { 'a/journey.soak.ts': journey });
+  const first = startProgram(t, process.execPath, ['test/runner/main.ts', '--tier', 'long'], {
+    folder,
+    environment: { FAILS: '1' },
+  });
+  await eventually(() => first.stdout.includes('[fail]'), 'the first test fails');
+  writeFileSync(join(folder, 'notes.txt'), '');
+  first.kill('SIGHUP');
+  await first.ended;
+  rmSync(join(folder, 'notes.txt'));
+  const { code, text } = await run();
+  t.is(code, 1);
+  t.regex(text, /^Failed earlier on this commit: test\/a\/journey\.soak\.ts$/m);
+});
+
+test.serial('runner: names the file of an unhandled rejection in a shared process', async (t) => {
+  const { text } = await runTests(t, {
+    'a/wrong.test.ts': "test('compares', (t) => t.fail());",
+    'a/leaks.test.ts': "test('leaks', (t) => { Promise.reject(new Error('leak')); t.pass(); });",
+  });
+  t.regex(text, /^Failed: test\/a\/wrong\.test\.ts; test\/a\/leaks\.test\.ts$/m);
 });
 
 test.serial('runner: leaves a small test out beside its twin', async (t) => {

@@ -1,4 +1,4 @@
-// One seed of each episode of the service simulation. fresh-seeds.ts runs many more.
+// One seed of each episode of the service simulation. fresh.soak.ts runs many more.
 
 import test from 'ava';
 import { runServicesSeed } from '#sim/cli/run-seed.ts';
