@@ -9,11 +9,12 @@ import { forgetCrashes } from '../life-cycle/crashes.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
 import { MAINTENANCE } from '../life-cycle/maintenance-claim.ts';
 import { pause, scoped } from '../life-cycle/pause.ts';
+import { forgetFailedStarts } from '../life-cycle/runs.ts';
 import { refuseIfStopped } from '../life-cycle/stops.ts';
 import { reportKey } from '../records/folders.ts';
 import { recordKey, stateKey } from '../records/life-cycles.ts';
 import { placeOf } from '../status/places.ts';
-import { hasRenewed } from './holder-view.ts';
+import { HolderView, hasRenewed } from './holder-view.ts';
 
 /** If the command is killed, the service stays down for this long, or for its own TTL if that is shorter. */
 const TTL_MS_MAX = 10_000;
@@ -37,7 +38,7 @@ export async function whileStopped<T>(
   options: MaintenanceOptions,
   work: (lock: LockHandle) => Promise<T>,
 ): Promise<T> {
-  const holder = (await client.locks.list()).find(({ lock }) => lock === name)?.grants[0];
+  const { holder, record } = await new HolderView(client, name).until(() => true);
   const ttlMs = Math.min(TTL_MS_MAX, holder?.ttlMs ?? TTL_MS_MAX);
   const claimOptions = { shared: true, ttlMs, signal: options.signal };
   const claim = await client.lock(companionLock(name, MAINTENANCE.reason), claimOptions);
@@ -52,6 +53,7 @@ export async function whileStopped<T>(
   try {
     await refuseIfStopped(client, name, `change the save of "${name}"`);
     const result = await work(lock);
+    await forgetFailedStarts(client, name, record?.node).catch(ignoreRequestError);
     // This ends the backoff of a service that kept failing.
     await client.kv.delete(recordKey(name, 'failures'), { lock }).catch(ignoreRequestError);
     await forgetCrashes(client, name).catch(ignoreRequestError);

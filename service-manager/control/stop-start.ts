@@ -10,6 +10,7 @@ import { companionLock, readClaims } from '../life-cycle/claim.ts';
 import { forgetCrashes } from '../life-cycle/crashes.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
 import { moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
+import { forgetFailedStarts } from '../life-cycle/runs.ts';
 import { abandonStop, type OwnerRequest, readStop, requestKey } from '../life-cycle/stops.ts';
 import { MOVE_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import type { StopRecord } from '../records/by-hand.ts';
@@ -103,6 +104,7 @@ export class StopStart {
     await this.#exclusively('start', async (lock) => {
       const stop = await readStop(client, name);
       if (stop === null) return;
+      await forgetFailedStarts(client, name, stop.node).catch(ignoreRequestError);
       await Promise.all([this.#endBackoff(), forgetCrashes(client, name)]);
       if (isDisabled) return this.#withServiceLock(stop, (service) => abandonStop(client, service, stop));
       const isElsewhere = to !== null && !isNamed({ client: stop.node }, to, nodes);

@@ -12,6 +12,7 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import {
   FAILED_RETURNS_MIN,
   isHeldBack,
+  parseFailures,
   parseRun,
   type RunRecord,
   recordKey,
@@ -49,6 +50,25 @@ const lastPassOf = (records: readonly RunRecord[]): number =>
 export async function readRuns(client: Client, name: string): Promise<RunRecord[]> {
   const { entries } = await client.kv.snapshot(recordKey(name, 'runs@'));
   return entries.flatMap((entry) => parseRun(entry) ?? []);
+}
+
+/**
+ * Ends the report of the failed starts, because the owner has changed the files. It stays if the former files have
+ * worked on `lastNode`, which has held the service last, because the cause then lies with the other nodes.
+ */
+export async function forgetFailedStarts(
+  client: Client,
+  name: string,
+  lastNode: string | undefined,
+): Promise<void> {
+  const [runs, failures, { entries }] = await Promise.all([
+    readRuns(client, name),
+    client.kv.get(recordKey(name, 'failures')).then(parseFailures),
+    client.kv.snapshot(recordKey(name, 'unstarted@')),
+  ]);
+  const failed = [...runs.filter(({ failedToken }) => failedToken > 0), ...failures];
+  if (lastNode === undefined || failed.some(({ node }) => node === lastNode))
+    await Promise.all(entries.map(({ key }) => client.kv.delete(key)));
 }
 
 export class Runs implements Participant {

@@ -67,7 +67,9 @@ export interface Party {
 export interface LockFacts {
   readonly name: string;
   /** Null if the lock is free or its lease has expired. */
-  readonly holder: (Party & { readonly token: number; readonly renewedMsAgo?: number }) | null;
+  readonly holder:
+    | (Party & { readonly token: number; readonly ttlMs?: number; readonly renewedMsAgo?: number })
+    | null;
   /** How long the holder has had the lock. Only an agent knows that. */
   readonly age?: { readonly ms: number; readonly isLowerBound: boolean } | null | undefined;
   /** The head of the queue. */

@@ -7,6 +7,7 @@ import type { NodeFacts, Unit } from './facts.ts';
 import { hasDied, hostOf, nodeOf } from './places.ts';
 import { advised, type Code, type Finding, note } from './ranking.ts';
 import {
+  ADVICE_ON_FORMER_PROCESS,
   adviseOnConflict,
   adviseOnDeadHolder,
   adviseOnNamesake,
@@ -74,6 +75,16 @@ const mayBeRetired = ({ facts, name, units, on }: Contest): boolean =>
   !facts.isLeaderless &&
   facts.formerAddresses?.includes(name) === true;
 
+/** Whether the lock belongs to a process from before a power cut, although the unit has since started again. */
+function isLeftBehind({ facts: { nodes }, lock, holder, report, units }: Contest): boolean {
+  if (holder === null || holder.address !== undefined || units.length === 0) return false;
+  const node = nodeOf(holder, nodes);
+  if (node !== undefined) return isWaiting(node, lock, nodes);
+  return (
+    report === undefined && units.every(({ id }) => isWaiting(nodeOf({ client: id }, nodes)!, lock, nodes))
+  );
+}
+
 function lockFindings(contest: Contest): Finding[] {
   const { kind, lock, holder, report, on, waiters } = contest;
   const { nodes, locks } = contest.facts;
@@ -82,6 +93,8 @@ function lockFindings(contest: Contest): Finding[] {
   const holderUnit = unitOn(holderNode, contest);
   const isDead = holder !== null && hasDied(holder, holderNode);
   if (isDead) findings.push(advised('dead-holder', adviseOnDeadHolder(listed(on), waiters.length > 0)));
+  const isStale = !isDead && isLeftBehind(contest);
+  if (isStale) findings.push(advised('dead-holder', ADVICE_ON_FORMER_PROCESS));
   for (const node of nodes) {
     const unit = unitOn(node, contest);
     if (unit === undefined || (isDead && node === holderNode)) continue;
@@ -96,7 +109,7 @@ function lockFindings(contest: Contest): Finding[] {
     findings.push({ code: 'note', problem: `${on[0]} has the lock, but not the address` });
   const add = (code: Code): Finding[] => [...findings, { code }];
   if (locks === null) return add('unknown');
-  if (on.length === 0 || isWithoutAddress || isDead) {
+  if (on.length === 0 || isWithoutAddress || isDead || isStale) {
     if (kind === 'election') return add('no-leader');
     return add(mayBeRetired(contest) ? 'former-address' : 'no-holder');
   }

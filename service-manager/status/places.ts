@@ -1,5 +1,6 @@
 /** Finds the node on which a lock's holder or waiter runs. No IO. */
 
+import { RENEW_FRACTION } from '../../core/base/timeouts.ts';
 import type { LockFacts, NodeFacts, Party } from './facts.ts';
 
 export const hostOf = (address = ''): string => address.replace(/:\d+$/, '');
@@ -35,8 +36,11 @@ const SILENCE_MARGIN_MS = 2_500;
  * node's server and agent stopped is alive. A new leader extends the lease too, but then knows no address.
  */
 export function hasDied(holder: NonNullable<LockFacts['holder']>, node: NodeFacts | undefined): boolean {
-  // Without a report of its agent, a node also counts as down if only its server is.
-  if (!node?.isDown || (node.units.length === 0 && node.silentMs === undefined)) return false;
-  const { address, renewedMsAgo = Number.POSITIVE_INFINITY } = holder;
-  return address === undefined || renewedMsAgo + SILENCE_MARGIN_MS >= (node.silentMs ?? 0);
+  if (!node?.isDown) return false;
+  const { address, renewedMsAgo = Number.POSITIVE_INFINITY, ttlMs = Number.POSITIVE_INFINITY } = holder;
+  if (address === undefined) return true;
+  // Without a report of its agent, a node also counts as down if only its server is. A missed renewal then decides.
+  if (node.units.length === 0 && node.silentMs === undefined)
+    return renewedMsAgo > ttlMs * RENEW_FRACTION + SILENCE_MARGIN_MS;
+  return renewedMsAgo + SILENCE_MARGIN_MS >= (node.silentMs ?? 0);
 }

@@ -24,7 +24,12 @@ export function lockFacts({ lock, grants, waiters }: LockInfo): LockFacts {
     holder:
       grant === undefined
         ? null
-        : { ...partyOf(grant), token: grant.token, renewedMsAgo: grant.ttlMs - grant.remainingMs },
+        : {
+            ...partyOf(grant),
+            token: grant.token,
+            ttlMs: grant.ttlMs,
+            renewedMsAgo: grant.ttlMs - grant.remainingMs,
+          },
     waiters: waiters.slice(0, WAITERS_MAX).map((waiter) => ({ ...partyOf(waiter), session: waiter.session })),
   };
 }

@@ -213,10 +213,17 @@ export const remedyForParkedJobs = (log: string, queue: string): string =>
 export const remedyForFailedWorker = (queue: string, node: string): string =>
   `a worker exits if its log does not exist, or if its settings are wrong. To see its error, run on ${word(node, 'that node')}:\n  sudo journalctl -u bramble-work@${word(queue, 'NAME')}`;
 
+const AWAIT_TAKEOVER = 'wait until its lease has ended and a standby has taken over';
+
+export const ADVICE_ON_FORMER_PROCESS: Advice = {
+  text: 'its lock belongs to a process that no longer runs',
+  remedy: AWAIT_TAKEOVER,
+};
+
 export const adviseOnDeadHolder = (node: string, hasStandby: boolean): Advice => ({
   text: `its holder ${node} is down`,
   remedy: hasStandby
-    ? 'wait until its lease has ended and a standby has taken over'
+    ? AWAIT_TAKEOVER
     : `switch ${word(node, 'that node')} on, because no other node is ready to take over`,
 });
 

@@ -48,8 +48,8 @@ function contestRow(contest: Contest): ServiceRow {
   const isRescued = state === 'rescued';
   const unfit = [
     ...(facts.isRollout ? [] : findGaps(contest).map(({ place }) => place)),
-    // The sessions from before the outage stay in the queue until they expire, and the new leader cannot name them.
-    ...(isRescued ? [UNKNOWN_PLACE] : []),
+    // The sessions from before an outage stay in the queue until they expire, and the new leader cannot name them.
+    UNKNOWN_PLACE,
   ];
   const on = isRescued ? rescuingNodes(contest) : contest.on;
   const standbys = contest.standbys

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import type { Client } from '#core/index.ts';
+import { HolderView } from '#service-manager/control/holder-view.ts';
 import { whileStopped } from '#service-manager/control/maintenance.ts';
 import { findFailedStart, hasCandidate } from '#service-manager/control/next-start.ts';
 import { Health } from '#service-manager/health/health.ts';
@@ -119,3 +120,28 @@ test.serial(
       t.is(candidate.state.name, 'holding');
     }),
 );
+
+for (const [title, isHolderBroken] of [
+  ['a restore that repairs the service ends the report of its failed starts', true],
+  ['a restore of a service that works keeps the report of a standby’s failed start', false],
+] as const)
+  test.serial(title, (t) =>
+    inCluster(async ({ cluster, a, b, until }) => {
+      const health = new Health(1, report);
+      const first = startUnit(a, 'pi1', true, undefined, { health });
+      await until(() => first.state.name === 'holding');
+      const failing = { failsAtStart: true, diskDelayMs: 0 };
+      const second = startUnit(cluster.connect().client, 'pi2', false, failing);
+      await until(() => second.state.name === 'standby');
+      health.record('fails');
+      await until(() => second.state.name === 'ended');
+      const faults = { failsAtStart: false, diskDelayMs: 0 };
+      const holder = isHolderBroken ? null : startUnit(cluster.connect().client, 'pi3', false, faults);
+      await until(() => holder === null || holder.state.name === 'holding');
+      await new HolderView(b, NAME).until(({ record }) => holder === null || record !== null);
+      const countReports = async () => (await b.kv.snapshot(recordKey(NAME, 'unstarted@'))).entries.length;
+      t.is(await countReports(), 1);
+      await restore(b);
+      t.is(await countReports(), isHolderBroken ? 0 : 1);
+    }),
+  );

@@ -130,6 +130,27 @@ test('a dead holder is a failure with its name, also if it died with the leader'
   t.like(verdictsOf(factsWith({ lifeCycles }, { nodes, locks: queue({}) })), dead);
 });
 
+test('after a power cut, a holder is dead although no agent has ever heard from its node', (t) => {
+  const candidates = [{ node: 'n1', token: 1, state: 'holding' as const, reason: null, warning: null }];
+  const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [] }];
+  const nodes = nodesWith({ isDown: true, units: [] });
+  const locks = queue({}, 2, 3).map((lock) => ({ ...lock, waiters: [{}, {}, ...lock.waiters] }));
+  t.like(rowsOf({ lifeCycles }, { nodes, locks }), [
+    { state: 'no leader', problems: ['its holder n1 is down'], standbys: ['n2', 'n3'] },
+  ]);
+  const overdue = queue({ ...party(1), ttlMs: 30_000, renewedMsAgo: 14_000 }, 2, 3);
+  t.like(rowsOf({}, { nodes, locks: overdue }), [{ state: 'no leader' }]);
+});
+
+test('a lock from before a power cut is no leader, although its node is back', (t) => {
+  const candidates = [{ node: 'n1', token: 1, state: 'holding' as const, reason: null, warning: null }];
+  const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [] }];
+  const stale = [{ state: 'no leader', problems: ['its lock belongs to a process that no longer runs'] }];
+  t.like(rowsOf({ lifeCycles }, { locks: queue({}, 1, 2, 3) }), stale);
+  t.like(rowsOf({}, { locks: queue({}, 1, 2, 3) }), stale, 'a dead standby has the lock');
+  t.like(rowsOf({ lifeCycles }, { locks: queue({}, 2, 3) }), [{ state: 'ok' }], 'only the leader is new');
+});
+
 test('a holder is alive if it renews its lease, or if only its server is known to be down', (t) => {
   const locks = queue({ ...party(1), renewedMsAgo: 1_000 }, 2, 3);
   t.like(rowsOf({}, { nodes: nodesWith({ isDown: true, silentMs: 9_000 }), locks }), [{ state: 'degraded' }]);
