@@ -19,8 +19,8 @@ export const FAILOVER_BOUND_MS = 1_000;
 export const ELECTION_TIMEOUT_FLOOR_MS = 150;
 export const ELECTION_TIMEOUT_CEILING_MS = 500;
 /**
- * After this time without a write or a read, the leader announces the longest of these timeouts and slows its
- * heartbeats. Renewals, watches and monitoring do not count.
+ * After this time with at most a trickle of writes and reads, the leader announces the longest of these timeouts and
+ * slows its heartbeats. Renewals, watches and monitoring do not count.
  */
 export const IDLE_AFTER_MS = 4_000;
 /** An idle leader announces its long timeout this long before it slows down, in case some heartbeats are lost. */

@@ -4,36 +4,40 @@
  */
 
 import {
+  ELECTION_TIMEOUT_FLOOR_MS,
   HOUSEKEEPING_MS_MAX,
   HOUSEKEEPING_MS_MIN,
   IDLE_AFTER_MS,
+  IDLE_NOTICE_MS,
   SLEEP_MS_MAX,
 } from '../../base/timeouts.ts';
 import { WriteStall } from '../../base/write-stall.ts';
+import { votersOf } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
+import { Idleness, keepsLocksWhenIdle } from './idleness.ts';
 import type { Peers } from './peers/peers.ts';
 import { timingFor } from './timing.ts';
 
 export interface HousekeepingOptions {
   readonly raft: Raft;
   readonly storage: Storage;
-  readonly peers: Pick<Peers, 'linkMs'>;
-  /** They run in this order. */
-  readonly tasks: readonly { tick(isIdle: boolean): void }[];
+  readonly peers: Pick<Peers, 'linkMs' | 'worstLink'>;
+  /** They run in this order. `isUnused` is true if not even a trickle of requests has arrived for IDLE_AFTER_MS. */
+  readonly tasks: readonly { tick(isUnused: boolean): void }[];
 }
 
 export class Housekeeping {
   readonly writeStall = new WriteStall();
   readonly #options: HousekeepingOptions;
+  readonly #idleness: Idleness;
   #ranAt: number;
-  #activeAt: number;
   #isIdle = false;
 
   constructor(options: HousekeepingOptions, now: number) {
     this.#options = options;
     this.#ranAt = now - HOUSEKEEPING_MS_MAX;
-    this.#activeAt = now;
+    this.#idleness = new Idleness(now);
   }
 
   /** When the server must wake up for the next run. */
@@ -41,10 +45,10 @@ export class Housekeeping {
     return this.#ranAt + (this.#isIdle ? SLEEP_MS_MAX : HOUSEKEEPING_MS_MAX);
   }
 
-  /** Records a write or a read, which ends idleness at once. */
+  /** Records a read or a batch of writes. One that exceeds a trickle ends idleness at once. */
   recordRequest(now: number): void {
-    this.#activeAt = now;
-    if (this.#isIdle) this.#setTiming(now);
+    this.#idleness.recordRequest(now);
+    if (this.#isIdle && this.#idleness.idleForMs(now) < IDLE_AFTER_MS + IDLE_NOTICE_MS) this.#setTiming(now);
   }
 
   #setTiming(now: number): void {
@@ -52,20 +56,30 @@ export class Housekeeping {
     const { roundTripMs, health } = raft;
     const { worstSyncMs: syncP99Ms, syncMs } = health;
     const measurements = { roundTripMs, linkMs: peers.linkMs, lagMs: health.lagMs(now), syncP99Ms, syncMs };
-    raft.setTiming(timingFor(measurements, now - this.#activeAt));
+    raft.setTiming(timingFor(measurements, this.#idleness.idleForMs(now)));
   }
 
   /** Runs unless it has just run. Returns whether it ran. */
   run(now: number): boolean {
     if (now - this.#ranAt < HOUSEKEEPING_MS_MIN) return false;
     const { raft, storage, tasks } = this.#options;
-    this.#ranAt = now;
-    if (!raft.hasServingLeader || raft.commitIndex < raft.log.lastIndex) this.#activeAt = now;
-    this.#isIdle = now - this.#activeAt >= IDLE_AFTER_MS;
+    const idleness = this.#idleness;
     this.writeStall.observe(raft.role === 'leader' ? raft.log.lastIndex : 0, raft.commitIndex, now);
     raft.health.recordSyncs(storage.counters);
+    if (this.#needsShortTimeout(now)) idleness.recordBusy(now);
+    this.#ranAt = now;
+    this.#isIdle = idleness.idleForMs(now) >= IDLE_AFTER_MS;
     this.#setTiming(now);
-    for (const task of tasks) task.tick(this.#isIdle);
+    for (const task of tasks) task.tick(now - idleness.usedAt >= IDLE_AFTER_MS);
     return true;
+  }
+
+  /** Whether the cluster counts as busy however few its requests are. */
+  #needsShortTimeout(now: number): boolean {
+    const { raft, peers } = this.#options;
+    if (!raft.hasServingLeader || this.writeStall.lengthMs(now) > ELECTION_TIMEOUT_FLOOR_MS) return true;
+    if (this.#idleness.requestedAt < this.#ranAt) return false;
+    const syncsMs = votersOf(raft.configuration).map(({ node }) => raft.progress(node)?.syncMs ?? 0);
+    return !keepsLocksWhenIdle({ ...peers.worstLink, syncMs: Math.max(raft.health.syncMs, ...syncsMs) });
   }
 }

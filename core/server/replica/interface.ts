@@ -29,7 +29,7 @@ export interface ReplicatedState {
    * linearizable read, or with null if this server is not the leader.
    */
   confirm(done: ConfirmCallback): void;
-  /** A client waits for a read, so the cluster is not idle. */
+  /** A client waits for a read, which counts as load. */
   recordRead(): void;
 }
 

@@ -241,14 +241,24 @@ export class Peers {
     return Number.isFinite(linkMs) ? linkMs : 0;
   }
 
-  /** The metrics of each member's link, and of the worst link, which a failover may need. */
+  /** The worst values of the working links to voters, any of which a failover may need. */
+  get worstLink(): { readonly roundTripMs: number; readonly loss: number } {
+    const { clock, health, configuration } = this.#options;
+    const links = health.linked(configuration(), clock.now()).map((node) => health.peer(node));
+    return {
+      roundTripMs: Math.max(0, ...links.map(({ typicalMs }) => typicalMs)),
+      loss: Math.max(0, ...links.map(({ loss }) => loss)),
+    };
+  }
+
+  /** The metrics of each member's link, and of the worst link. */
   metrics(): MetricSample[] {
-    const { endpoint, clock, health, configuration } = this.#options;
+    const { endpoint, clock, health } = this.#options;
     const now = clock.now();
-    const links = health.linked(configuration(), now).map((node) => health.peer(node));
+    const { worstLink } = this;
     const samples: [string, number | null | undefined][] = [
-      ['slowest_link_ms', Math.max(0, ...links.map(({ typicalMs }) => typicalMs))],
-      ['worst_link_loss', Math.max(0, ...links.map(({ loss }) => loss))],
+      ['slowest_link_ms', worstLink.roundTripMs],
+      ['worst_link_loss', worstLink.loss],
     ];
     for (const { node, address } of this.#others()) {
       const source = this.sourceOf(node);

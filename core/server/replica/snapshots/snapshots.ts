@@ -191,7 +191,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   }
 
   /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
-  tick(isIdle = false): void {
+  tick(isUnused = false): void {
     const { storage, replica, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
@@ -205,21 +205,21 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
         this.#measuring = false;
       });
     }
-    this.#shortenLog(isIdle);
+    this.#shortenLog(isUnused);
   }
 
   /** A follower that lacks the dropped entries needs a snapshot, so the larger the state, the more of them stay. */
-  #shortenLog(isIdle: boolean): void {
+  #shortenLog(isUnused: boolean): void {
     const { raft, clock, replica, afterEntries } = this.#options;
     const { appliedIndex } = replica;
     if (appliedIndex === this.#idleIndex) return;
     // A small `afterEntries` shortens the log in memory too.
     const bytesMax = Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024);
     const bytesMin = Math.min(bytesMax, Math.max(LOG_IN_MEMORY_BYTES_MIN, this.#schedule.stateBytes));
-    if (isIdle) this.#idleIndex = appliedIndex;
+    if (isUnused) this.#idleIndex = appliedIndex;
     else if (this.#schedule.outgrowsMemory(appliedIndex - raft.snapshotIndex))
       raft.forget(appliedIndex, bytesMax, clock.now());
-    raft.forget(isIdle ? appliedIndex : appliedIndex - BUSY_LOG_ENTRIES, bytesMin, clock.now());
+    raft.forget(isUnused ? appliedIndex : appliedIndex - BUSY_LOG_ENTRIES, bytesMin, clock.now());
     const busyBytes = bytesMin + BUSY_LOG_FRACTION * bytesMax;
     raft.forget(appliedIndex, busyBytes, clock.now(), LARGE_ENTRIES_AWAIT_MEMBER_MS);
   }
