@@ -2,9 +2,10 @@
 // sources.
 
 import * as grafanaUnits from '@grafana/grafana-foundation-sdk/units';
+import { RECORDED_AGE_MAX } from '../agent/metrics/table.ts';
 import { type DashboardJson, isMatrix, type PanelJson, queryPanels } from './json.ts';
 import { SERIES_NAMES } from './metrics.ts';
-import { RECORDED_AGE_MAX, SCRAPED_AGE_MAX } from './promql.ts';
+import { SCRAPED_AGE_MAX } from './promql.ts';
 
 const COLUMNS = 24;
 /** Beside Grafana's docked menu on 1366 pixels, a grid column has 43. A panel's icons and padding take 100, and a letter 7. */

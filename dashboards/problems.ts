@@ -2,12 +2,13 @@
 // that no agent can decide. The first screen evaluates the list itself, so that it works without the rules. The rules
 // record it for the alerts and for the timeline.
 
-import { METRICS, RULES_LOADED } from '../agent/metrics/table.ts';
+import { METRICS, RECORDED_PROBLEM, RULES_LOADED } from '../agent/metrics/table.ts';
 import { SYMPTOMS } from '../problems/history.ts';
 import { LIMITS } from '../problems/limits.ts';
 import { CODES, type Code, LEVEL_VALUES, PROBLEMS } from '../problems/table.ts';
 import { expressions, WHOLE_CLUSTER } from './expressions.ts';
-import { RECORDED_LEVEL, RECORDED_PROBLEM, RECORDED_SYMPTOM } from './metrics.ts';
+import { RECORDED_LEVEL, RECORDED_SYMPTOM, RECORDED_UNDELIVERED } from './metrics.ts';
+import { undeliveredRule } from './notifications.ts';
 import { ALERT_SCOPE, labelled, promqlFor, SCRAPED_AGE_MAX, type Scope } from './promql.ts';
 
 /** A server that runs, but does not take part. */
@@ -53,7 +54,7 @@ function reportedProblems(scope: Scope): string {
 
 /** For each row that PromQL decides, a series for each place. */
 function decisions(scope: Scope): [Code, string][] {
-  const { agentUp, exporterUp, byNode } = promqlFor(scope);
+  const { agentUp, exporterUp, byNode, recorded } = promqlFor(scope);
   const expr = expressions(scope);
   const { outdated, unreported } = nodeStates(scope);
   return [
@@ -68,6 +69,7 @@ function decisions(scope: Scope): [Code, string][] {
     ['hot-board', `${expr.boardTemperature} > ${LIMITS.celsius}`],
     ['clock-unsynchronised', `${expr.clockSynchronised} == 0`],
     ['backup-too-old', `${expr.backupTooOld} == 1`],
+    ['notifications-failing', recorded(RECORDED_UNDELIVERED)],
   ];
 }
 
@@ -157,6 +159,7 @@ export function recordingRules() {
       record: RULES_LOADED,
       expr: byCluster('group', `${agentUp} and last_over_time(${agentUp}[${SCRAPED_AGE_MAX}])`),
     },
+    undeliveredRule(),
     // If two rules wrote the same series, one could end it while the other still finds it.
     { record: RECORDED_PROBLEM, expr: watched(reportedProblems(ALERT_SCOPE)), labels: { source: 'agent' } },
     ...decisions(ALERT_SCOPE).map(([code, found]) => {

@@ -4,6 +4,7 @@
 // restart, a dead node would therefore still lead. So expressions read samples through `series`, `highest`, `lowest` and
 // `recorded`, which drop those that a later scrape or evaluation has not confirmed.
 
+import { RECORDED_AGE_MAX } from '../agent/metrics/table.ts';
 import type { SeriesName } from './metrics.ts';
 
 /** The series that an expression selects, and its time ranges. */
@@ -35,9 +36,7 @@ export const instant = (scope: Scope): Scope => ({ ...scope, interval: null });
 
 /** The rules have an interval of their own, whatever the scrapes have. */
 export const RULE_INTERVAL = '5s';
-/** A recorded sample is old once this has passed without another. */
-export const RECORDED_AGE_MAX = '20s';
-/** The same for a scraped sample. It allows for an owner's Prometheus that scrapes once a minute. */
+/** A scraped sample is old once this has passed without another. It allows for an owner's Prometheus that scrapes once a minute. */
 export const SCRAPED_AGE_MAX = '3m';
 
 const AGENT_JOB = 'job="bramble"';

@@ -1,8 +1,8 @@
 // What a panel shows for a time at which Prometheus itself had no fresh data, because it was off or its disk was full.
 // panels.ts applies this to every panel.
 
-import { RULES_LOADED } from '../agent/metrics/table.ts';
-import { CLUSTER_SCOPE, labelled, promqlFor, RECORDED_AGE_MAX, SCRAPED_AGE_MAX } from './promql.ts';
+import { RECORDED_AGE_MAX, RULES_LOADED } from '../agent/metrics/table.ts';
+import { CLUSTER_SCOPE, labelled, promqlFor, SCRAPED_AGE_MAX } from './promql.ts';
 
 /** The value of a tile, a row or a timeline. It is above every level and stored code, and no measurement has it. */
 export const NOT_WATCHED = 999.5;

@@ -145,8 +145,12 @@ export interface FaultFacts {
 
 export interface MonitoringFacts {
   readonly state: 'watching' | 'blind' | 'down';
-  /** What PromQL has decided from node_exporter. */
-  readonly found: readonly { readonly code: Code; readonly node: string }[];
+  /** What PromQL has decided from node_exporter and Alertmanager. */
+  readonly found: readonly {
+    readonly code: Code;
+    readonly node?: string | undefined;
+    readonly kind?: string | undefined;
+  }[];
 }
 
 export interface Facts {

@@ -31,4 +31,6 @@ export const LIMITS = {
   clock: { apartMs: 60_000, forMs: 300_000 },
   faultOverdueMs: 10_000,
   startingMs: 60_000,
+  /** An alert that fires again so soon after its end continues until its problem has been absent for this long. */
+  recurringAlert: { returnsWithinHours: 2, absentForHours: 1 },
 } as const;

@@ -4,78 +4,25 @@
  * rule in rules/, or an expression in dashboards/ if PromQL decides it.
  */
 
-import type { Symptom } from './history.ts';
 import { LIMITS } from './limits.ts';
+import {
+  BY_PROMQL,
+  EVERYWHERE,
+  failure,
+  IN_COMMANDS,
+  type Level,
+  OUTSIDE_GRAFANA,
+  type Place,
+  pages,
+  type Row,
+  warning,
+  warns,
+} from './row.ts';
 
-export type Level = 'failure' | 'warning' | 'ok';
+export type { Alert, Level, Place, Row, Surface } from './row.ts';
+
 /** The value of the metric `bramble_problem`. */
 export const LEVEL_VALUES: Readonly<Record<Level, number>> = { ok: 0, warning: 1, failure: 2 };
-
-/** Where a problem is. On a link, `node` is the end that measures. An alert has some of these as labels. */
-export interface Place {
-  readonly node?: string;
-  readonly peer?: string;
-  readonly kind?: string;
-  readonly name?: string;
-  readonly address?: string;
-  readonly table?: string;
-  readonly location?: string;
-  readonly term?: string;
-  /** A service's name together with that of its unit or container, and the state of its row in `status`. */
-  readonly title?: string;
-  readonly state?: string;
-}
-
-export interface Alert {
-  readonly name: string;
-  readonly severity: 'critical' | 'warning';
-  /** How long the problem must last before the alert fires. */
-  readonly forSeconds: number;
-  /** Its labels besides `cluster` and `severity`. Owners route and silence by them. */
-  readonly labels: readonly (keyof Place)[];
-  /** Present if the alert needs more than the row's threshold. */
-  readonly threshold?: string;
-}
-
-export type Surface = 'dashboard' | 'status' | 'doctor' | 'console';
-
-/** In a text, `{cluster}` and the fields of a Place, such as `{node}`, stand for their values. */
-export interface Row {
-  readonly level: Level;
-  readonly history: Symptom;
-  /** The two columns of the dashboard's list. */
-  readonly title: string;
-  readonly where: string;
-  readonly threshold: string;
-  readonly sentence: string;
-  /** Its further lines are commands. A rule may have a more specific one. */
-  readonly remedy: string;
-  readonly alert: Alert | null;
-  /** Who decides it for Prometheus. The agent's metric omits a row with `promql`, even if a rule finds it. */
-  readonly decidedBy: 'agent' | 'promql';
-  readonly shows: readonly Surface[];
-}
-
-const EVERYWHERE = { decidedBy: 'agent', shows: ['dashboard', 'status', 'doctor', 'console'] } as const;
-const BY_PROMQL = { ...EVERYWHERE, decidedBy: 'promql' } as const;
-const IN_COMMANDS = { decidedBy: 'agent', shows: ['status', 'doctor'], alert: null } as const;
-const OUTSIDE_GRAFANA = { ...IN_COMMANDS, shows: ['status', 'doctor', 'console'] } as const;
-
-const failure = (history: Symptom, title: string, where: string) =>
-  ({ level: 'failure', history, title, where }) as const;
-const warning = (history: Symptom, title: string, where: string) =>
-  ({ level: 'warning', history, title, where }) as const;
-
-const alertOf =
-  (severity: Alert['severity']) =>
-  (name: string, forSeconds: number, ...labels: (keyof Place)[]): Alert => ({
-    name,
-    severity,
-    forSeconds,
-    labels,
-  });
-const pages = alertOf('critical');
-const warns = alertOf('warning');
 
 const WRITES_STALLED = pages('BrambleWritesStalled', 0);
 const NODE_DOWN = warns('BrambleNodeDown', 60, 'node');
@@ -692,6 +639,16 @@ const OF_SAFEGUARDS = {
     sentence: 'Prometheus does not evaluate the alert rules for this cluster',
     remedy: 'install the rules and the targets, as site.yml does, and check that its disk has room',
     ...OUTSIDE_GRAFANA,
+  },
+  'notifications-failing': {
+    ...warning('monitoring', 'Alerts are not delivered', '{kind}'),
+    threshold:
+      'Alertmanager’s requests to a receiver have failed for 3 minutes, or Alertmanager has been down for 2 minutes.',
+    sentence: 'notifications by {kind} keep failing',
+    remedy:
+      'correct monitoring_alerts, or repair the receiver. To see the error, run on a monitoring host:\n  sudo journalctl -u prometheus-alertmanager',
+    alert: warns('BrambleNotificationsFailing', 60, 'kind'),
+    ...BY_PROMQL,
   },
   'exporter-down': {
     ...warning('monitoring', 'node_exporter is down', '{node}'),

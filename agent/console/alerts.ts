@@ -4,14 +4,12 @@ import * as z from 'zod/mini';
 import { list, readJson, text } from '../collectors/read-json.ts';
 import type { AlertView } from '../console-api.ts';
 import { get } from '../http/get.ts';
-import { RULES_LOADED } from '../metrics/table.ts';
+import { RECORDED_AGE_MAX, RULES_LOADED } from '../metrics/table.ts';
 import type { WebAddress } from './web-address.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;
 const RESPONSE_BYTES_MAX = 4 * 1_048_576;
 const ALERTS_MAX = 100;
-/** The alerts end this long after the rules' last stored result, which Prometheus would repeat for five minutes. */
-const RULES_AGE_MAX = '20s';
 
 const strings = z.record(text, text);
 const alertList = z.object({
@@ -46,7 +44,7 @@ const queryResult = z.object({ data: z.object({ result: list(z.unknown()) }) });
 export async function lacksRules({ url, headers }: WebAddress, cluster: string): Promise<boolean> {
   try {
     const mark = `${RULES_LOADED}{cluster=${JSON.stringify(cluster)}}`;
-    const query = new URLSearchParams({ query: `last_over_time(${mark}[${RULES_AGE_MAX}])` });
+    const query = new URLSearchParams({ query: `last_over_time(${mark}[${RECORDED_AGE_MAX}])` });
     const response = await get(`${url}/api/v1/query?${query}`, RESPONSE_TIMEOUT_MS, headers);
     return queryResult.parse(await readJson(response, RESPONSE_BYTES_MAX)).data.result.length === 0;
   } catch {

@@ -304,3 +304,7 @@ export type MetricName = keyof typeof METRICS;
 
 /** The alert rules record this series for each cluster. Without it, the absence of alerts means nothing. */
 export const RULES_LOADED = 'cluster:bramble_rules:loaded';
+/** The rules record the list of problems, from which the alerts select. */
+export const RECORDED_PROBLEM = 'cluster:bramble_problem:level';
+/** A recorded sample is old once this has passed without another. Prometheus would repeat it for five minutes. */
+export const RECORDED_AGE_MAX = '20s';

@@ -101,7 +101,7 @@ services:
       test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:7780/v1/ready"]
 
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.0
     restart: unless-stopped
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
     volumes:
@@ -112,7 +112,7 @@ services:
     ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
 
   grafana:
-    image: grafana/grafana:13.2.3
+    image: grafana/grafana:13.2.9
     restart: unless-stopped
     environment:
       BRAMBLE_DASHBOARDS: /etc/grafana/dashboards

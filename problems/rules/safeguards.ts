@@ -4,8 +4,13 @@ import { compactDuration } from '../../host/parsing/durations.ts';
 import type { Code } from '../table.ts';
 import { causeAt, type Finding, type Rule, when } from './finding.ts';
 
-/** What only node_exporter measures. An agent learns it from its Prometheus. */
-export const FROM_EXPORTER: readonly Code[] = ['exporter-down', 'disk-nearly-full', 'clock-unsynchronised'];
+/** What only node_exporter or Alertmanager measures. An agent learns it from its Prometheus. */
+export const FROM_PROMETHEUS: readonly Code[] = [
+  'exporter-down',
+  'disk-nearly-full',
+  'clock-unsynchronised',
+  'notifications-failing',
+];
 
 export const backups: Rule = ({ backups }, earlier) => {
   if (backups === undefined) return [];
@@ -44,12 +49,12 @@ export const backups: Rule = ({ backups }, earlier) => {
 export const monitoring: Rule = ({ monitoring }, earlier) => [
   ...when(monitoring?.state === 'down', { code: 'prometheus-down' }),
   ...when(monitoring?.state === 'blind', { code: 'prometheus-blind' }),
-  ...(monitoring?.found ?? []).flatMap(({ code, node }) =>
-    when(FROM_EXPORTER.includes(code), {
+  ...(monitoring?.found ?? []).flatMap(({ code, node, kind }) =>
+    when(FROM_PROMETHEUS.includes(code), {
       code,
-      node,
-      // The two share an alert, from which the agent cannot tell them apart.
-      cause: code === 'disk-nearly-full' ? causeAt(earlier, ['disk-full'], node) : undefined,
+      ...(node !== undefined && { node }),
+      ...(kind !== undefined && { kind }),
+      cause: code === 'disk-nearly-full' ? causeAt(earlier, ['disk-full'], node ?? '') : undefined,
     }),
   ),
 ];

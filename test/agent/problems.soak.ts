@@ -35,8 +35,7 @@ test('agent: lists a crash loop, a dead gateway, and what Prometheus does or doe
   await lists('gateway-down', 'prometheus-down');
   series = [];
   await lists('gateway-down', 'prometheus-blind');
-  const pending = ['BrambleNodeExporterDown', 'BrambleClockUnsynchronised'];
-  series = [{}, ...pending.map((alertname) => ({ alertname, alertstate: 'pending', node: 'n1' }))];
+  series = [{}, { code: 'exporter-down', node: 'n1' }];
   await lists('gateway-down', 'exporter-down');
 
   for (const signal of ['SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGKILL'] as const) {

@@ -15,6 +15,11 @@ const PLACE = {
   ...{ node: 'n3', peer: 'n2', kind: 'election', name: 'web', address: '10.0.0.53', table: 'keys' },
   ...{ location: 'remote', title: 'app (web)', state: 'failing' },
 };
+const placeOf = (code: Code) => ({
+  ...PLACE,
+  term: '5',
+  ...(code === 'notifications-failing' && { kind: 'Alertmanager' }),
+});
 const DISK = '{fstype="ext4",mountpoint="/"}';
 
 const onN3 =
@@ -22,8 +27,9 @@ const onN3 =
   (node) =>
     node === 'n3' ? scrape : {};
 
-/** What the agents and node_exporter say of each problem that PromQL decides. */
-const DECIDED: Partial<Record<Code, { readonly agents?: State; readonly exporters?: State }>> = {
+/** What the agents, node_exporter and Alertmanager say of each problem that PromQL decides. */
+const DECIDED: Partial<Record<Code, Partial<Record<'agents' | 'exporters' | 'alertmanagers', State>>>> = {
+  'notifications-failing': { alertmanagers: onN3('down') },
   'two-leaders': { agents: (node) => agent(node, { leader: node === 'n3' ? 'n3' : 'n1' }) },
   'majority-lost': { agents: () => 'down' },
   'agent-down': { agents: (node) => (node === 'n3' ? 'down' : agent(node)) },
@@ -51,17 +57,21 @@ const alertOf = (code: Code) => PROBLEMS[code].alert!;
 /** A cluster that is named after its problem, and has it from the start. */
 function clusterWith(code: Code, seconds: number, scrapeSeconds: number): Record<string, string> {
   const problems = PROBLEMS[code].decidedBy === 'agent' ? [{ code, ...PLACE }] : [];
-  const { agents = (node: string) => agent(node, { problems }), exporters = () => ({}) } =
-    DECIDED[code] ?? {};
+  const {
+    agents = (node: string) => agent(node, { problems }),
+    exporters = () => ({}),
+    alertmanagers = () => 'off',
+  } = DECIDED[code] ?? {};
   return {
     ...scraped(code, agents, { seconds, scrapeSeconds }),
     ...scraped(code, exporters, { seconds, scrapeSeconds, job: 'node' }),
+    ...scraped(code, alertmanagers, { seconds, scrapeSeconds, job: 'bramble-alertmanager' }),
   };
 }
 
 function labelsOf(code: Code): Record<string, string> {
   const { severity, labels } = alertOf(code);
-  const place = { ...PLACE, term: '5' };
+  const place = placeOf(code);
   return { cluster: code, severity, ...Object.fromEntries(labels.map((label) => [label, place[label]])) };
 }
 
@@ -101,7 +111,7 @@ test('alerts: the summary has the sentence and the remedy of the row that fires'
   const folder = temporaryFolder(t);
   const summaryOf = (code: Code): string => {
     const { sentence, remedy } = PROBLEMS[code];
-    const values = { ...PLACE, term: '5', cluster: code };
+    const values = { ...placeOf(code), cluster: code };
     return fill(`{cluster}: ${sentence}; ${remedy.replace(/\s+/g, ' ')}`, (field) => values[field]);
   };
   // Without any agent, each node would have an alert too.

@@ -26,6 +26,8 @@ export interface Simulation {
   readonly scrapeSeconds?: number;
   /** `alerts` leaves out the recording rules, as if their results could not be stored. The default is `all`. */
   readonly rules?: 'all' | 'alerts' | 'none';
+  /** Evaluates these instead of the shipped ones, such as the few that a simulation of hours needs. */
+  readonly ownRules?: readonly object[];
   /** The time between two evaluations of the rules. The default is the shipped 5 s, and a longer one saves CPU time. */
   readonly ruleSeconds?: number;
 }
@@ -53,13 +55,14 @@ function parseResults(output: string, count: number): Sample[][] {
 /** The result of each query. */
 export async function simulate(
   t: Teardown,
-  { series, scrapeSeconds = 5, rules = 'all', ruleSeconds = 5 }: Simulation,
+  { series, scrapeSeconds = 5, rules = 'all', ownRules, ruleSeconds = 5 }: Simulation,
   queries: readonly Query[],
 ): Promise<Sample[][]> {
   const folder = temporaryFolder(t);
   const groups = ruleGroups().groups.map((group) => ({
     ...group,
-    rules: group.rules.filter((rule) => rules === 'all' || (rules === 'alerts' && 'alert' in rule)),
+    rules:
+      ownRules ?? group.rules.filter((rule) => rules === 'all' || (rules === 'alerts' && 'alert' in rule)),
   }));
   const test = {
     interval: `${scrapeSeconds}s`,

@@ -1,9 +1,8 @@
 // No panel and no alert takes old samples for current ones, at scrape intervals of 5 and 60 s, with and without the rules.
 
 import test from 'ava';
-import { RULES_LOADED } from '../../agent/metrics/table.ts';
+import { RECORDED_PROBLEM, RULES_LOADED } from '../../agent/metrics/table.ts';
 import type { PanelJson } from '../../dashboards/json.ts';
-import { RECORDED_PROBLEM } from '../../dashboards/metrics.ts';
 import { NOT_WATCHED } from '../../dashboards/watching.ts';
 import { agent, type Scrape, type State, scraped } from './made-up-cluster.ts';
 import { panelsOf, panelTitled, type Query, queryOf, type Sample, simulate } from './simulated-prometheus.ts';

@@ -14,7 +14,7 @@ mkdir -p root/DEBIAN root/usr/lib/systemd/system site/dists/stable/main/binary-a
 printf '[Service]\\nExecStart=/bin/sleep infinity\\n[Install]\\nWantedBy=multi-user.target\\n' \\
   >root/usr/lib/systemd/system/grafana-server.service
 index=main/binary-all/Packages
-for version in 1.0.0 2.0.0 3.0.0; do
+for version in 1.0.0 2.0.0 2.0.9 2.0.10 2.1.0 3.0.0; do
   printf 'Package: grafana\\nVersion: %s\\nArchitecture: all\\nMaintainer: none\\nDescription: stand-in\\n' $version >root/DEBIAN/control
   file=site/$version.deb
   dpkg-deb --build root $file
@@ -30,12 +30,13 @@ cd site/dists/stable
 printf 'Suite: stable\\nDate: %s\\nComponents: main\\nArchitectures: all\\nSHA256:\\n %.64s %s %s\\n' \\
   "$(date -Ru)" "$(sha256sum $index)" $(wc -c <$index) $index | gpg --clearsign >InRelease`;
 
-async function serveRepository(t: Teardown, host: string): Promise<string> {
+async function serveRepository(t: Teardown, host: string) {
   const folder = temporaryFolder(t);
   execFileSync('sh', ['-c', BUILD_REPOSITORY], { cwd: folder, stdio: 'pipe' });
   const args = ['-u', '-m', 'http.server', '--bind', host, '--directory', join(folder, 'site'), '0'];
-  const line = await startProgram(t, 'python3', args).line(/port \d+/);
-  return `http://${host}:${/port (\d+)/.exec(line)?.[1]}`;
+  const server = startProgram(t, 'python3', args);
+  const line = await server.line(/port \d+/);
+  return { server, url: `http://${host}:${/port (\d+)/.exec(line)?.[1]}` };
 }
 
 function playbookOf(folder: string, tasks: string): string {
@@ -50,7 +51,7 @@ function playbookOf(folder: string, tasks: string): string {
   return path;
 }
 
-test("Grafana gets its pinned version and a generated password, and apt's sources stay as they were", async (t) => {
+test("Grafana gets the newest version of its pin and a generated password, and apt's sources stay as they were", async (t) => {
   t.timeout(15 * 60_000);
   const undos: (() => Promise<void> | void)[] = [];
   t.teardown(async () => {
@@ -62,7 +63,7 @@ test("Grafana gets its pinned version and a generated password, and apt's source
   await bed.start(node);
   await bed.on(node, 'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*');
   const before = await recordState(bed, node);
-  const url = await serveRepository(teardown, bed.controller);
+  const { server, url } = await serveRepository(teardown, bed.controller);
   const deployment = new Deployment(teardown, bed);
   deployment.describe([node], {
     variables: { monitoring_grafana_packages: url, monitoring_grafana_port: 3001 },
@@ -95,6 +96,8 @@ test("Grafana gets its pinned version and a generated password, and apt's source
   ]);
   await bed.on(node, 'test -s /var/lib/grafana/dashboards/bramble/cluster.json');
   t.deepEqual((await install('1.0.0')).changed, { pi1: 0 });
+  t.deepEqual((await install('1.0.*')).changed, { pi1: 1 }, 'only the pin changes');
+  t.is(await bed.on(node, 'ls /etc/apt/sources.list.d'), '');
 
   // From here on, the owner uses the same repository with another key file, and Grafana has a database and a home
   // dashboard.
@@ -110,6 +113,21 @@ test("Grafana gets its pinned version and a generated password, and apt's source
   t.notRegex(await bed.on(node, settings), /HOME_DASHBOARD/);
   t.regex(await bed.on(node, 'apt-cache policy grafana'), /Candidate: 2\.0\.0/);
   t.not((await bed.ssh(node, 'test -e /etc/default/bramble-grafana')).code, 0, 'the password is left alone');
+
+  const processId = () => bed.on(node, 'systemctl show -p MainPID --value grafana-server');
+  const unpatched = await processId();
+  await install('2.0.*');
+  t.is(await installed(), '2.0.10');
+  t.not(await processId(), unpatched, 'the patched version runs');
+
+  server.kill('SIGKILL');
+  await server.ended;
+  const warning = /WARNING: Grafana on pi1 is not updated/;
+  t.regex((await install('2.*')).output, warning, 'the node cannot reach the repository');
+  await bed.on(node, 'mv /etc/apt/sources.list.d/grafana.list /run');
+  t.regex((await install('2.*')).output, warning, 'the controller cannot reach it');
+  await bed.on(node, 'mv /run/grafana.list /etc/apt/sources.list.d');
+  t.is(await installed(), '2.0.10');
 
   await deployment.succeed(playbookOf(deployment.folder, 'remove'));
   t.deepEqual(unexpectedChanges(before, await recordState(bed, node), []), [

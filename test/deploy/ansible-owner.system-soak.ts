@@ -103,7 +103,7 @@ test("site.yml and reset.yml make only the declared changes, and keep the owner'
       async () => (await query(node.address, expression, label)) === expected,
       `${expression}: ${expected}`,
     );
-  await shows('up', 'job', 'bramble-nodes=1 bramble=1 weather-station=0');
+  await shows('up', 'job', 'bramble-alertmanager=1 bramble-nodes=1 bramble=1 weather-station=0');
   await shows('time() - bramble_backup_last_success_timestamp_seconds < bool 900', 'node', 'pi1=1');
   await deployment.succeed('test-alert.yml', ...password);
   t.regex((await webhook.messages()).join(), /BrambleTestAlert/);

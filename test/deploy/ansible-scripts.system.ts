@@ -140,8 +140,12 @@ for (const [name, text] of Object.entries(CONFIGS)) {
     const changed = edit(text, '--alertmanager', 'here:9093');
     const after = parse(changed);
     t.deepEqual(after.rule_files, ['/b/rules.yml', ...(before.rule_files ?? [])]);
-    t.like(after.scrape_configs, [{ job_name: 'bramble' }, { job_name: 'bramble-nodes' }]);
-    t.deepEqual(after.scrape_configs.slice(2), before.scrape_configs ?? []);
+    t.like(after.scrape_configs, [
+      { job_name: 'bramble' },
+      { job_name: 'bramble-nodes' },
+      { job_name: 'bramble-alertmanager', static_configs: [{ targets: ['here:9093'] }] },
+    ]);
+    t.deepEqual(after.scrape_configs.slice(3), before.scrape_configs ?? []);
     t.deepEqual(after.alerting.alertmanagers, [
       { static_configs: [{ targets: ['here:9093'] }] },
       ...(before.alerting?.alertmanagers ?? []),

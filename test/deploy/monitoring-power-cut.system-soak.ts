@@ -158,6 +158,12 @@ test.serial(
     });
     await untilHealthy();
     await deployment.succeed('test-alert.yml');
+    for (const host of monitors) {
+      const accepted = 'count(integration:bramble_notifications:accepted_total)';
+      const kinds = async () =>
+        (await prometheusOf(host).query(accepted, { from: 0, to: now() }, null))[0]?.points[0]?.[1];
+      await until(kinds, 2, RECOVERY_MS_MAX);
+    }
     deployment.disconnect();
   },
 );
@@ -200,7 +206,7 @@ test.serial(
 );
 
 test.serial('the heartbeat reaches only its own URL, and no other alert does', async (t) => {
-  const names = (await receivers.heartbeat.messages()).map((body) => JSON.parse(body).commonLabels.alertname);
+  const names = (await receivers.heartbeat.messages()).map((body) => JSON.parse(body).embeds[0].title);
   t.deepEqual([...new Set(names)].sort(), ['BrambleTestAlert', 'MonitoringHeartbeat']);
   for (const receiver of [receivers.webhook, receivers.ntfy])
     t.notRegex((await receiver.messages()).join(), /Heartbeat/);
@@ -222,16 +228,30 @@ test.serial('ntfy accepts a group of thirty alerts with the longest query', asyn
   );
 });
 
-test.serial('without a heartbeat URL, site.yml removes the rule', async (t) => {
-  describe({ webhook: receivers.webhook.address });
-  await deployment.succeed('site.yml');
-  for (const host of monitors) {
-    const groups = async () => (await prometheusOf(host).get<{ groups: { name: string }[] }>('rules')).groups;
-    await until(
-      async () => (await groups()).some(({ name }) => name.includes('heartbeat')),
-      false,
-      RECOVERY_MS_MAX,
-    );
-  }
-  t.notRegex((await receivers.webhook.messages()).join(), /Heartbeat/);
-});
+test.serial(
+  'site.yml removes an unwanted heartbeat, enables its own node_exporter, and warns of the owner’s',
+  async (t) => {
+    describe({ webhook: receivers.webhook.address });
+    const [installed, , owned] = nodes as [TestNode, TestNode, TestNode];
+    for (const node of [installed, owned])
+      await bed.on(node, 'systemctl disable --now prometheus-node-exporter');
+    await bed.on(owned, 'printf owner >/var/lib/bramble-site/exporter');
+    const { output } = await deployment.succeed('site.yml');
+    t.deepEqual(output.slice(output.lastIndexOf('TASK [')).match(/own node_exporter on \w+/g), [
+      'own node_exporter on pi3',
+    ]);
+    const state = 'systemctl show --value -p ActiveState,UnitFileState prometheus-node-exporter';
+    t.is(await bed.on(installed, state), 'active\nenabled\n');
+    t.is(await bed.on(owned, state), 'inactive\ndisabled\n');
+    for (const host of monitors) {
+      const groups = async () =>
+        (await prometheusOf(host).get<{ groups: { name: string }[] }>('rules')).groups;
+      await until(
+        async () => (await groups()).some(({ name }) => name.includes('heartbeat')),
+        false,
+        RECOVERY_MS_MAX,
+      );
+    }
+    t.notRegex((await receivers.webhook.messages()).join(), /Heartbeat/);
+  },
+);

@@ -229,6 +229,15 @@ export const INCIDENTS: Readonly<Record<Code, Incident>> = {
   ),
   'prometheus-down': at(CLUSTER, { facts: { monitoring: { state: 'down', found: [] } } }),
   'prometheus-blind': at(CLUSTER, { facts: { monitoring: { state: 'blind', found: [] } } }),
+  'notifications-failing': at(
+    'Alertmanager',
+    {
+      facts: {
+        monitoring: { state: 'watching', found: [{ code: 'notifications-failing', kind: 'Alertmanager' }] },
+      },
+    },
+    { 'up,job="bramble-alertmanager"': 0 },
+  ),
   'exporter-down': onN3(exporterFinds('exporter-down'), { 'up,job="node"': 0 }),
   'backup-too-old': at('local', backups({ overdue: ['local'] }), {
     'bramble_backup_last_success_timestamp_seconds,location="local"': -1e6,

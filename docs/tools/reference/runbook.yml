@@ -254,3 +254,7 @@ BrambleNodeExporterDown: |-
   - **Means**: Prometheus learns nothing of the node's temperature, free space, clock and backups.
   - **Look at**: `journalctl -u prometheus-node-exporter` shows why it stopped. If it runs, Prometheus cannot reach it.
   - **Do**: Run `sudo systemctl restart prometheus-node-exporter`, or [allow TCP port 9100](firewall.md) from the monitoring host.
+BrambleNotificationsFailing: |-
+  - **Means**: You may miss alerts. If no receiver accepts them, the [heartbeat](alerting.md#learn-that-the-whole-site-is-down) stops too. The label `kind` is `email`, `ntfy or webhook`, `heartbeat`, or `Alertmanager` if that program is down.
+  - **Look at**: `journalctl -u prometheus-alertmanager` on each monitoring host has the receiver's response, such as 401 for an expired password or 429 for a used-up quota. It calls the heartbeat's receiver `discord`.
+  - **Do**: Correct `monitoring_alerts`, and run `site.yml` and `test-alert.yml`. Alertmanager retries by itself, so the alert ends a few minutes after the receiver works again.

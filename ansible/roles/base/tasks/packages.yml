@@ -13,7 +13,7 @@
           install_recommends: false
           fail_on_autoremove: true
           policy_rc_d: 101
-          cache_valid_time: "{{ base_package_lists_age | default(86400) }}"
+          cache_valid_time: 86400
   rescue:
     - name: Explain the failed installation
       ansible.builtin.fail:

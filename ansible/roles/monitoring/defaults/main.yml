@@ -18,5 +18,5 @@ monitoring_alertmanager_cluster_port: 9094
 monitoring_grafana: true
 monitoring_grafana_url: ""
 monitoring_grafana_port: 3000
-monitoring_grafana_version: 13.2.3
+monitoring_grafana_version: 13.2.*
 monitoring_grafana_packages: https://apt.grafana.com

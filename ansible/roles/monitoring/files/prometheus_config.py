@@ -33,6 +33,18 @@ def job(name: str, targets: str) -> list[str]:
     ]
 
 
+def alertmanager_job(target: str) -> list[str]:
+    """The rules report failing notifications from these counters."""
+    return [
+        "- job_name: bramble-alertmanager",
+        "  scrape_interval: 15s",
+        "  static_configs:",
+        f'    - targets: ["{target}"]',
+        "  metric_relabel_configs:",
+        "    - {source_labels: [__name__], regex: alertmanager_notification_requests_.*, action: keep}",
+    ]
+
+
 def without_bramble(text: str, folder: str) -> str:
     marked = rf"^[ \t]*{re.escape(BEGIN)}\r?\n.*?{re.escape(END)}\r?\n"
     return re.sub(rf"{marked}|{re.escape(folder)}/(rules|heartbeat)\.yml, ", "", text, flags=re.MULTILINE | re.DOTALL)
@@ -43,7 +55,8 @@ def with_bramble(text: str, folder: str, alertmanager: str, has_heartbeat: bool,
     text = insert(text, ["rule_files"], [f"- {folder}/rules.yml", *([f"- {folder}/heartbeat.yml"] if has_heartbeat else [])])
     if has_heartbeat:
         refuse_other_alertmanagers(text, alertmanager)
-    text = insert(text, ["scrape_configs"], job("bramble", f"{folder}/agents") + job("bramble-nodes", f"{folder}/nodes"))
+    jobs = job("bramble", f"{folder}/agents") + job("bramble-nodes", f"{folder}/nodes")
+    text = insert(text, ["scrape_configs"], jobs + (alertmanager_job(alertmanager) if alertmanager else []))
     if alertmanager:
         text = insert(text, ["alerting", "alertmanagers"], ["- static_configs:", f'    - targets: ["{alertmanager}"]'])
     if has_peers and (rules := dropping_external_labels(text)):

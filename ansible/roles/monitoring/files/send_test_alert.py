@@ -11,9 +11,7 @@ import re
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from datetime import datetime, timedelta, timezone
+from contextlib import closing
 
 # Each Alertmanager of a cluster waits 15 seconds for every peer before it.
 TIMEOUT_SECONDS = 90
@@ -38,24 +36,6 @@ def requests_so_far(port: str) -> tuple[Counter[str], Counter[str]]:
     return total - failed, failed
 
 
-@contextmanager
-def heartbeat_paused(port: str) -> Iterator[None]:
-    """The counters do not tell receivers apart, so a heartbeat could pass for the test's notification."""
-    now = datetime.now(timezone.utc)
-    silence = {
-        "matchers": [{"name": "alertname", "value": "MonitoringHeartbeat", "isRegex": False}],
-        "startsAt": now.isoformat(),
-        "endsAt": (now + timedelta(seconds=2 * TIMEOUT_SECONDS)).isoformat(),
-        "createdBy": "bramble",
-        "comment": "test-alert.yml",
-    }
-    silence_id = json.loads(request(port, "/api/v2/silences", json.dumps(silence), "POST"))["silenceID"]
-    try:
-        yield
-    finally:
-        request(port, f"/api/v2/silence/{silence_id}", method="DELETE")
-
-
 def send(port: str, cluster: str, host: str, *integrations: str) -> None:
     succeeded_before, failed_before = requests_so_far(port)
     # A new `test` label each time keeps Alertmanager from suppressing a repeated test as a duplicate.
@@ -73,7 +53,6 @@ def send(port: str, cluster: str, host: str, *integrations: str) -> None:
 
 
 try:
-    with heartbeat_paused(sys.argv[1]):
-        send(*sys.argv[1:])
+    send(*sys.argv[1:])
 except OSError as error:
     sys.exit(f"Cannot reach Alertmanager ({error}). Run site.yml first.")

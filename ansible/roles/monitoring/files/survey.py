@@ -90,6 +90,12 @@ def responds_as(part: Part, port: int) -> bool:
         connection.close()
 
 
+def stays_off(part: Part, port: int) -> bool:
+    """Whether nothing listens on the port, or the unit that does will not start at the next boot."""
+    is_disabled = output("systemctl", "is-enabled", part.unit) == "disabled"
+    return not is_taken(port) or (is_disabled and output("systemctl", "is-active", part.unit) == "active")
+
+
 def first_release_managed(name: str, is_installed: bool) -> bool:
     if name == "exporter":
         return is_installed and Path("/etc/bramble/agent.json").exists()
@@ -132,6 +138,7 @@ def main() -> None:
         "ports": ports,
         "packages": packages,
         "memory_mib": int(read(Path("/proc/meminfo")).split("MemTotal:")[1].split()[0]) // 1024,
+        "is_exporter_off": found["exporter"] == "owner" and stays_off(PARTS["exporter"], ports["exporter"]),
         "has_ufw": Path("/etc/ufw").is_dir(),
         "has_prometheus_config": Path("/etc/prometheus/prometheus.yml").is_file(),
         "has_grafana_service": subprocess.run(["systemctl", "cat", "grafana-server"], capture_output=True, check=False).returncode == 0,

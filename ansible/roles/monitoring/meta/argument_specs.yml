@@ -42,7 +42,7 @@ argument_specs:
         description: Alertmanager's TCP port. It listens on 127.0.0.1 only.
         type: int
       monitoring_alertmanager_cluster_port:
-        description: The TCP and UDP port on which several Alertmanagers deduplicate their notifications.
+        description: The TCP and UDP port on which several Alertmanagers deduplicate their notifications. It listens on all addresses.
         type: int
       monitoring_grafana:
         description: Install Grafana, or add the dashboards to the one that the host already has.
@@ -57,8 +57,9 @@ argument_specs:
         type: int
       monitoring_grafana_version:
         description: >-
-          The version of Grafana to install or upgrade to, or `latest` for no pin. The role never downgrades Grafana, and never
-          upgrades one that it did not install.
+          The version of Grafana to install or upgrade to. With a `*` at its end, or as `latest`, each run installs the newest release
+          that matches. If Grafana is installed, an unreachable repository only causes a warning. The role never downgrades Grafana,
+          and never upgrades one that it did not install.
         type: str
       monitoring_grafana_packages:
         description: The URL of Grafana's apt repository.

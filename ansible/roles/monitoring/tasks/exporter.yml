@@ -26,3 +26,13 @@
       ansible.builtin.systemd:
         name: prometheus-node-exporter
         state: "{{ 'restarted' if monitoring_exporter_settings.changed else 'started' }}"
+        enabled: true
+
+- name: Warn of an owner's node_exporter that is off
+  ansible.builtin.include_tasks: warn.yml
+  vars:
+    monitoring_warning: >-
+      Your own node_exporter on {{ inventory_hostname }} is disabled, or does not listen on port {{ monitoring_exporter_port }}.
+      Without it, no alert reports that node's free space, temperature, clock or backups. Run
+      sudo systemctl enable --now prometheus-node-exporter there, or set monitoring_exporter_port to the port that it uses.
+  when: monitoring_state.is_exporter_off

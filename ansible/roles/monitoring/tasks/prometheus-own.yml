@@ -43,6 +43,14 @@
           {{ lookup('ansible.builtin.file', monitoring_files_path ~ '/prometheus/prometheus.yml') }}
           {% if 'alertmanager' in monitoring_wanted %}
 
+            # The rules report failing notifications from these counters.
+            - job_name: bramble-alertmanager
+              scrape_interval: 15s
+              static_configs:
+                - targets: ["127.0.0.1:{{ monitoring_alertmanager_port | int }}"]
+              metric_relabel_configs:
+                - {source_labels: [__name__], regex: alertmanager_notification_requests_.*, action: keep}
+
           alerting:
             alertmanagers:
               - static_configs:
@@ -76,3 +84,4 @@
           {{ 'restarted' if monitoring_prometheus_settings.changed
              else 'reloaded' if monitoring_rules.changed or monitoring_prometheus_config.changed
              or monitoring_heartbeat_added.changed or monitoring_heartbeat_removed.changed else 'started' }}
+        enabled: true

@@ -11,7 +11,8 @@
           else ['Grafana: none. It needs a host in the group monitoring, and monitoring_grafana: true.'])
          + (['Prometheus: ' ~ monitoring_prometheuses | join(' and ')] if monitoring_prometheuses else [])
          + (monitoring_alone if monitoring_prometheuses | length == 1 else [])
-         + monitoring_hosts | map('extract', hostvars) | map(attribute='monitoring_warnings', default=[]) | flatten }}
+         + (monitoring_hosts + monitoring_nodes) | unique | map('extract', hostvars)
+           | map(attribute='monitoring_warnings', default=[]) | flatten }}
   vars:
     monitoring_all: "{{ monitoring_hosts | map('extract', hostvars, 'monitoring_serves') | list }}"
     monitoring_grafanas: >-

@@ -12,7 +12,8 @@
       ansible.builtin.command:
         argv: >-
           {{ ['python3', '-', monitoring_alertmanager_port | string, monitoring_cluster, inventory_hostname]
-             + monitoring_receivers.keys() | reject('eq', 'ntfy_token') | map('regex_replace', 'ntfy|heartbeat', 'webhook') | list }}
+             + monitoring_receivers.keys() | reject('eq', 'ntfy_token')
+             | map('replace', 'ntfy', 'webhook') | map('replace', 'heartbeat', 'discord') | list }}
         stdin: "{{ lookup('ansible.builtin.file', 'send_test_alert.py') }}"
       register: monitoring_test_alert
       changed_when: true
@@ -26,5 +27,6 @@
     - name: Report the cause
       ansible.builtin.fail:
         msg: >-
-          {{ [monitoring_test_alert.stderr, 'Check monitoring_alerts, and that this host can reach the receiver. Its journal:']
+          {{ [monitoring_test_alert.stderr | replace('discord', 'heartbeat'),
+              'Check monitoring_alerts, and that this host can reach the receiver. Its journal:']
              + monitoring_journal.stdout_lines | map('regex_replace', '(https?://[^/ ]+)/[^ ]*', '\1/...') | list }}

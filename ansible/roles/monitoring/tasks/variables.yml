@@ -68,5 +68,7 @@
       # Prometheus would exit after systemd has reported it as started.
       - ok: "{{ 'prometheus' not in monitoring_wanted or monitoring_retention_size | trim is match('(0|([0-9.]+([KMGTPE]i?)?B)+)$') }}"
         otherwise: monitoring_retention_size is "{{ monitoring_retention_size }}"; it must be a size such as 2GB or 500MB.
-      - ok: "{{ 'grafana' not in monitoring_wanted or monitoring_grafana_pin is match('$|[0-9]+[.][0-9]+[.][0-9]+|[0-9.]*[*]') }}"
-        otherwise: monitoring_grafana_version is "{{ monitoring_grafana_version }}"; it must be a version with three numbers, or latest.
+      - ok: "{{ 'grafana' not in monitoring_wanted or monitoring_grafana_pin is match('[0-9]+[.][0-9]+[.][0-9]+|[0-9.]*[*]') }}"
+        otherwise: >-
+          monitoring_grafana_version is "{{ monitoring_grafana_version }}"; it must be a version with three numbers, a pattern such as
+          13.2.*, or latest.

@@ -32,7 +32,9 @@ monitoring_password_file: "{{ [monitoring_base, monitoring_keys | trim | expandu
 # Receives the files for a Prometheus or Grafana that Ansible does not manage.
 monitoring_elsewhere: "{{ inventory_dir }}/monitoring"
 
-monitoring_grafana_pin: "{{ monitoring_grafana_version | default('', true) | string | trim | regex_replace('^(v|latest$)', '') }}"
+# A version, or a pattern with a *.
+monitoring_grafana_pin: >-
+  {{ monitoring_grafana_version | default('latest', true) | string | trim | regex_replace('^v', '') | replace('latest', '*') }}
 monitoring_grafana_is_ours: "{{ monitoring_found.grafana | default('none') in ['none', 'installed'] }}"
 # By default, Grafana downloads and updates plugins when it starts, which wears the SD card and needs the internet. Its package
 # includes all that the dashboards use. The same variables in /etc/default/grafana-server override these.

@@ -5,6 +5,8 @@ groups:
     rules:
       - record: cluster:bramble_rules:loaded
         expr: group by (cluster) (up{job="bramble"} and last_over_time(up{job="bramble"}[3m]))
+      - record: cluster:bramble_notifications:failing
+        expr: (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s])) * on () group_left (kind) group by (kind) (label_replace(increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="webhook"}[2m]) > 0 and (increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="webhook"}[2m] offset 3m) > 0 or increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="webhook"}[2m] offset 30m) > 0), "kind", "ntfy or webhook", "", "")) or (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s])) * on () group_left (kind) group by (kind) (label_replace(increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="email"}[2m]) > 0 and (increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="email"}[2m] offset 3m) > 0 or increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="email"}[2m] offset 30m) > 0), "kind", "email", "", "")) or (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s])) * on () group_left (kind) group by (kind) (label_replace(increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="discord"}[2m]) > 0 and (increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="discord"}[2m] offset 3m) > 0 or increase(alertmanager_notification_requests_failed_total{job="bramble-alertmanager",integration="discord"}[2m] offset 30m) > 0), "kind", "heartbeat", "", "")) or (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s])) * on () group_left (kind) group by (kind) (label_replace(max_over_time(up{job="bramble-alertmanager"}[2m]) == 0, "kind", "Alertmanager", "", ""))
       - record: cluster:bramble_problem:level
         expr: (label_join(max by (cluster, code, problem, where, symptom, alert, cause, member, peer, kind, name, address, table, location, title, state) (((bramble_problem{code!="none",own="1"} or bramble_problem{code!="none",has_leader="1"} or bramble_problem{code!="none"} unless on (cluster) (bramble_has_leader{} unless timestamp(bramble_has_leader{}) < on (cluster, node) group_left () max by (cluster, node) (timestamp(up{job="bramble"}))) == 1) unless timestamp(bramble_problem{code!="none"}) < on (cluster, node) group_left () max by (cluster, node) (timestamp(up{job="bramble"}))) unless (bramble_problem{code="node-unreachable"} and on (cluster, member) label_join(((max by (cluster, node) ((bramble_server_up{} unless timestamp(bramble_server_up{}) < on (cluster, node) group_left () max by (cluster, node) (timestamp(up{job="bramble"})))) or max by (cluster, node) (up{job="bramble"})) == 0 unless (max by (cluster, node) (up{job="bramble"}) == 0 and max by (cluster, node) (label_join(max by (cluster, peer) ((bramble_peer_reachable{} unless timestamp(bramble_peer_reachable{}) < on (cluster, node) group_left () max by (cluster, node) (timestamp(up{job="bramble"})))), "node", "", "peer")) == 1)), "member", "", "node"))), "node", "", "member")) and on (cluster) (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s]))
         labels:
@@ -97,375 +99,397 @@ groups:
           problem: Backup is too old
           symptom: backup
           alert: BrambleBackupTooOld
+      - record: cluster:bramble_problem:level
+        expr: (label_join(1 * group without () ((cluster:bramble_notifications:failing{} and last_over_time(cluster:bramble_notifications:failing{}[20s]))), "where", "", "kind")) and on (cluster) (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s]))
+        labels:
+          source: promql
+          code: notifications-failing
+          problem: Alerts are not delivered
+          symptom: monitoring
+          alert: BrambleNotificationsFailing
       - record: cluster:bramble_promql:level
         expr: max by (cluster) ((cluster:bramble_problem:level{source="promql"} and last_over_time(cluster:bramble_problem:level{source="promql"}[20s]))) or max by (cluster) (0 * up{job="bramble"})
       - record: node:bramble_symptom:code
         expr: (group by (cluster, node, symptom) (group by (cluster, symptom, node) ((cluster:bramble_problem:level{code=~"not-serving|disk-read-only|wrong-key|node-down|server-paused|server-starved|disk-stalled|disk-full|disk-damaged|disk-repaired|server-crashing|node-rebooting|cpu-starved|disk-slow|disk-nearly-full|follower-lagging|missed-responses|internal-errors|under-voltage|hot-board|clock-wrong|clock-unsynchronised|gateway-down|fault-overdue|node-cut-off|node-unreachable|link-cut|client-blocked|node-slow|link-slow|node-lossy|link-lossy|socket-drops|address-pinned|address-last-resort|unit-failed|unit-stopped|unit-unhealthy|folder-disk-failing|service-rescued|service-starting|agent-down|agent-outdated|exporter-down|backup-failed"} and last_over_time(cluster:bramble_problem:level{code=~"not-serving|disk-read-only|wrong-key|node-down|server-paused|server-starved|disk-stalled|disk-full|disk-damaged|disk-repaired|server-crashing|node-rebooting|cpu-starved|disk-slow|disk-nearly-full|follower-lagging|missed-responses|internal-errors|under-voltage|hot-board|clock-wrong|clock-unsynchronised|gateway-down|fault-overdue|node-cut-off|node-unreachable|link-cut|client-blocked|node-slow|link-slow|node-lossy|link-lossy|socket-drops|address-pinned|address-last-resort|unit-failed|unit-stopped|unit-unhealthy|folder-disk-failing|service-rescued|service-starting|agent-down|agent-outdated|exporter-down|backup-failed"}[20s])) > 0) or label_join(group by (cluster, symptom, peer) ((cluster:bramble_problem:level{code=~"second-cluster|link-cut|link-slow|link-lossy"} and last_over_time(cluster:bramble_problem:level{code=~"second-cluster|link-cut|link-slow|link-lossy"}[20s])) > 0), "node", "", "peer") or label_replace(group by (cluster, symptom) ((cluster:bramble_problem:level{code!~"not-serving|disk-read-only|wrong-key|node-down|server-paused|server-starved|disk-stalled|disk-full|disk-damaged|disk-repaired|server-crashing|node-rebooting|cpu-starved|disk-slow|disk-nearly-full|follower-lagging|missed-responses|internal-errors|under-voltage|hot-board|clock-wrong|clock-unsynchronised|gateway-down|fault-overdue|node-cut-off|node-unreachable|link-cut|client-blocked|node-slow|link-slow|node-lossy|link-lossy|socket-drops|address-pinned|address-last-resort|unit-failed|unit-stopped|unit-unhealthy|folder-disk-failing|service-rescued|service-starting|agent-down|agent-outdated|exporter-down|backup-failed|second-cluster"} and last_over_time(cluster:bramble_problem:level{code!~"not-serving|disk-read-only|wrong-key|node-down|server-paused|server-starved|disk-stalled|disk-full|disk-damaged|disk-repaired|server-crashing|node-rebooting|cpu-starved|disk-slow|disk-nearly-full|follower-lagging|missed-responses|internal-errors|under-voltage|hot-board|clock-wrong|clock-unsynchronised|gateway-down|fault-overdue|node-cut-off|node-unreachable|link-cut|client-blocked|node-slow|link-slow|node-lossy|link-lossy|socket-drops|address-pinned|address-last-resort|unit-failed|unit-stopped|unit-unhealthy|folder-disk-failing|service-rescued|service-starting|agent-down|agent-outdated|exporter-down|backup-failed|second-cluster"}[20s])) > 0), "node", "whole cluster", "", "") or label_replace(group by (cluster, node) (up{job="bramble"}) or label_replace(max by (cluster) (0 * up{job="bramble"}), "node", "whole cluster", "", ""), "symptom", "ok", "", "")) * on (symptom) group_left () (label_replace(vector(0), "symptom", "ok", "", "") or label_replace(vector(10), "symptom", "alert", "", "") or label_replace(vector(12), "symptom", "monitoring", "", "") or label_replace(vector(15), "symptom", "backup", "", "") or label_replace(vector(17), "symptom", "clock", "", "") or label_replace(vector(20), "symptom", "service warning", "", "") or label_replace(vector(25), "symptom", "gateway down", "", "") or label_replace(vector(30), "symptom", "agent down", "", "") or label_replace(vector(35), "symptom", "hot board", "", "") or label_replace(vector(40), "symptom", "under-voltage", "", "") or label_replace(vector(45), "symptom", "lost responses", "", "") or label_replace(vector(50), "symptom", "slow link", "", "") or label_replace(vector(55), "symptom", "lossy link", "", "") or label_replace(vector(60), "symptom", "slow node", "", "") or label_replace(vector(65), "symptom", "lossy node", "", "") or label_replace(vector(70), "symptom", "slow disk", "", "") or label_replace(vector(75), "symptom", "starved of CPU", "", "") or label_replace(vector(80), "symptom", "crashes", "", "") or label_replace(vector(100), "symptom", "service failure", "", "") or label_replace(vector(105), "symptom", "cut link", "", "") or label_replace(vector(108), "symptom", "full table", "", "") or label_replace(vector(110), "symptom", "full disk", "", "") or label_replace(vector(115), "symptom", "stalled disk", "", "") or label_replace(vector(120), "symptom", "cut off", "", "") or label_replace(vector(122), "symptom", "wrong key", "", "") or label_replace(vector(125), "symptom", "down", "", "") or label_replace(vector(130), "symptom", "read-only disk", "", "") or label_replace(vector(135), "symptom", "second cluster", "", "") or label_replace(vector(140), "symptom", "writes stalled", "", "") or label_replace(vector(145), "symptom", "no leader", "", ""))) and on (cluster) (cluster:bramble_rules:loaded{} and last_over_time(cluster:bramble_rules:loaded{}[20s]))
       - alert: BrambleTwoLeaders
-        expr: group by (cluster, term) (cluster:bramble_problem:level{alert="BrambleTwoLeaders"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTwoLeaders"}[20s]))
+        expr: group by (cluster, term) (cluster:bramble_problem:level{alert="BrambleTwoLeaders"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTwoLeaders"}[20s])) or max by (cluster, term) (cluster:bramble_problem:recent{alert="BrambleTwoLeaders"})
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,term=%q})" "BrambleTwoLeaders" $labels.cluster $labels.term | query }}{{ with (first .).Labels }}cluster {{ .cluster }} has two leaders in term {{ .term }}, which violates election safety; stop the clients, keep the data directories and the journals, and report the bug{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,term=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleTwoLeaders" $labels.cluster $labels.term | query }}{{ with (first .).Labels }}cluster {{ .cluster }} has two leaders in term {{ .term }}, which violates election safety; stop the clients, keep the data directories and the journals, and report the bug{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambletwoleaders
       - alert: BrambleNoLeader
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleNoLeader"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNoLeader"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleNoLeader"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNoLeader"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleNoLeader"})
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleNoLeader" $labels.cluster | query }}{{ with (first .).Labels }}the cluster has no leader, so it cannot grant locks or accept writes; a majority of the members must be running and able to reach each other{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNoLeader" $labels.cluster | query }}{{ with (first .).Labels }}the cluster has no leader, so it cannot grant locks or accept writes; a majority of the members must be running and able to reach each other{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenoleader
       - alert: BrambleMajorityLost
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleMajorityLost"} and last_over_time(cluster:bramble_problem:level{alert="BrambleMajorityLost"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleMajorityLost"} and last_over_time(cluster:bramble_problem:level{alert="BrambleMajorityLost"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleMajorityLost"})
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleMajorityLost" $labels.cluster | query }}{{ with (first .).Labels }}too few servers run for a quorum; start the other nodes. If they are lost for good, run sudo bramble doctor on a remaining node{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleMajorityLost" $labels.cluster | query }}{{ with (first .).Labels }}too few servers run for a quorum; start the other nodes. If they are lost for good, run sudo bramble doctor on a remaining node{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblemajoritylost
       - alert: BrambleWritesStalled
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleWritesStalled"} and last_over_time(cluster:bramble_problem:level{alert="BrambleWritesStalled"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleWritesStalled"} and last_over_time(cluster:bramble_problem:level{alert="BrambleWritesStalled"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleWritesStalled"})
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleWritesStalled" $labels.cluster | query }}{{ with (first .).Labels }}{{ if eq .code "writes-stalled" }}writes have stalled; a majority of the voters must be able to write, so repair the disks and links that are listed{{ end }}{{ if eq .code "writes-late" }}writes finish only after the clients’ default timeout; repair the slow disks and links that are listed, or reduce the load{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleWritesStalled" $labels.cluster | query }}{{ with (first .).Labels }}{{ if eq .code "writes-stalled" }}writes have stalled; a majority of the voters must be able to write, so repair the disks and links that are listed{{ end }}{{ if eq .code "writes-late" }}writes finish only after the clients’ default timeout; repair the slow disks and links that are listed, or reduce the load{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblewritesstalled
       - alert: BrambleTwoClusters
-        expr: group by (cluster, peer) (cluster:bramble_problem:level{alert="BrambleTwoClusters"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTwoClusters"}[20s]))
+        expr: group by (cluster, peer) (cluster:bramble_problem:level{alert="BrambleTwoClusters"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTwoClusters"}[20s])) or max by (cluster, peer) (cluster:bramble_problem:recent{alert="BrambleTwoClusters"})
         for: 60s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,peer=%q})" "BrambleTwoClusters" $labels.cluster $labels.peer | query }}{{ with (first .).Labels }}{{ .peer }} runs a second cluster; run sudo bramble doctor, which says which cluster is the old one{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleTwoClusters" $labels.cluster $labels.peer | query }}{{ with (first .).Labels }}{{ .peer }} runs a second cluster; run sudo bramble doctor, which says which cluster is the old one{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambletwoclusters
       - alert: BrambleRecordsLost
-        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleRecordsLost"} and last_over_time(cluster:bramble_problem:level{alert="BrambleRecordsLost"}[20s]))
+        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleRecordsLost"} and last_over_time(cluster:bramble_problem:level{alert="BrambleRecordsLost"}[20s])) or max by (cluster, name) (cluster:bramble_problem:recent{alert="BrambleRecordsLost"})
         for: 0s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,name=%q})" "BrambleRecordsLost" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}the log {{ .name }} has records that are damaged on every server; bramble status gives the commands that save the other records and trim the log{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleRecordsLost" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}the log {{ .name }} has records that are damaged on every server; bramble status gives the commands that save the other records and trim the log{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblerecordslost
       - alert: BrambleTableNearlyFull
-        expr: group by (cluster, table) (cluster:bramble_problem:level{alert="BrambleTableNearlyFull"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTableNearlyFull"}[20s]))
+        expr: group by (cluster, table) (cluster:bramble_problem:level{alert="BrambleTableNearlyFull"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTableNearlyFull"}[20s])) or max by (cluster, table) (cluster:bramble_problem:recent{alert="BrambleTableNearlyFull"})
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,table=%q})" "BrambleTableNearlyFull" $labels.cluster $labels.table | query }}{{ with (first .).Labels }}{{ if eq .code "table-full" }}the table of {{ .table }} is full, so new ones are refused; bramble doctor names what fills the table, and how to free it{{ end }}{{ if eq .code "table-nearly-full" }}the table of {{ .table }} is nearly full; bramble doctor names what fills the table, and how to free it{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,table=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleTableNearlyFull" $labels.cluster $labels.table | query }}{{ with (first .).Labels }}{{ if eq .code "table-full" }}the table of {{ .table }} is full, so new ones are refused; bramble doctor names what fills the table, and how to free it{{ end }}{{ if eq .code "table-nearly-full" }}the table of {{ .table }} is nearly full; bramble doctor names what fills the table, and how to free it{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambletablenearlyfull
       - alert: BrambleNoToleranceLeft
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleNoToleranceLeft"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNoToleranceLeft"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleNoToleranceLeft"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNoToleranceLeft"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleNoToleranceLeft"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleNoToleranceLeft" $labels.cluster | query }}{{ with (first .).Labels }}the cluster will lose its quorum if one more server fails; repair the other nodes before you stop or reboot one{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNoToleranceLeft" $labels.cluster | query }}{{ with (first .).Labels }}the cluster will lose its quorum if one more server fails; repair the other nodes before you stop or reboot one{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenotoleranceleft
       - alert: BrambleLeaderFlapping
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleLeaderFlapping"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLeaderFlapping"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleLeaderFlapping"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLeaderFlapping"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleLeaderFlapping"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleLeaderFlapping" $labels.cluster | query }}{{ with (first .).Labels }}the leader keeps changing; look for a node with a slow disk, a weak power supply or packet loss{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleLeaderFlapping" $labels.cluster | query }}{{ with (first .).Labels }}the leader keeps changing; look for a node with a slow disk, a weak power supply or packet loss{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleleaderflapping
       - alert: BrambleDiskReadOnly
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskReadOnly"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskReadOnly"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskReadOnly"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskReadOnly"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleDiskReadOnly"})
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleDiskReadOnly" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} is read-only, so its server cannot vote or store a write; read the disk’s errors with sudo dmesg, and reboot {{ .node }}, which repairs its file system. If it turns read-only again, replace the disk{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleDiskReadOnly" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} is read-only, so its server cannot vote or store a write; read the disk’s errors with sudo dmesg, and reboot {{ .node }}, which repairs its file system. If it turns read-only again, replace the disk{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblediskreadonly
       - alert: BrambleNodeUnreachable
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeUnreachable"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeUnreachable"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeUnreachable"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeUnreachable"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleNodeUnreachable"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeUnreachable" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "wrong-key" }}{{ .node }} has a different cluster key than the other servers; copy the cluster key from another node to {{ .node }}, and restart bramble there{{ end }}{{ if eq .code "node-cut-off" }}{{ .node }} is cut off from the other servers; check the cable, the switch port and the firewall of {{ .node }}{{ end }}{{ if eq .code "node-unreachable" }}{{ .node }} is down or cut off; switch {{ .node }} on. If it is on, run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNodeUnreachable" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "wrong-key" }}{{ .node }} has a different cluster key than the other servers; copy the cluster key from another node to {{ .node }}, and restart bramble there{{ end }}{{ if eq .code "node-cut-off" }}{{ .node }} is cut off from the other servers; check the cable, the switch port and the firewall of {{ .node }}{{ end }}{{ if eq .code "node-unreachable" }}{{ .node }} is down or cut off; switch {{ .node }} on. If it is on, run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenodeunreachable
       - alert: BrambleNodeDown
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeDown"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeDown"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleNodeDown"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "node-down" }}{{ .node }} is down; switch {{ .node }} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address{{ end }}{{ if eq .code "server-paused" }}an injected fault has paused the server of {{ .node }}; wait for the fault to end, or run sudo bramble fault clear{{ end }}{{ if eq .code "server-starved" }}the server of {{ .node }} is so starved of CPU that it does not respond; find the busy program with top on {{ .node }}, and check there for swapping and for a CPU limit{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNodeDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "node-down" }}{{ .node }} is down; switch {{ .node }} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address{{ end }}{{ if eq .code "server-paused" }}an injected fault has paused the server of {{ .node }}; wait for the fault to end, or run sudo bramble fault clear{{ end }}{{ if eq .code "server-starved" }}the server of {{ .node }} is so starved of CPU that it does not respond; find the busy program with top on {{ .node }}, and check there for swapping and for a CPU limit{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenodedown
       - alert: BrambleFsyncSlow
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleFsyncSlow"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFsyncSlow"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleFsyncSlow"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFsyncSlow"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleFsyncSlow"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleFsyncSlow" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "disk-stalled" }}the disk of {{ .node }} has stalled; read the disk’s errors with sudo dmesg on {{ .node }}, and look for another program that writes much{{ end }}{{ if eq .code "disk-slow" }}the disk of {{ .node }} is slow; read the disk’s errors with sudo dmesg on {{ .node }}, and look for another program that writes much{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleFsyncSlow" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "disk-stalled" }}the disk of {{ .node }} has stalled; read the disk’s errors with sudo dmesg on {{ .node }}, and look for another program that writes much{{ end }}{{ if eq .code "disk-slow" }}the disk of {{ .node }} is slow; read the disk’s errors with sudo dmesg on {{ .node }}, and look for another program that writes much{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblefsyncslow
       - alert: BrambleStorageNearlyFull
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleStorageNearlyFull"} and last_over_time(cluster:bramble_problem:level{alert="BrambleStorageNearlyFull"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleStorageNearlyFull"} and last_over_time(cluster:bramble_problem:level{alert="BrambleStorageNearlyFull"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleStorageNearlyFull"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleStorageNearlyFull" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "disk-full" }}the disk of {{ .node }} is full; delete files on {{ .node }}, or free bramble’s own data with bramble log trim. To see what takes the space, run there: sudo du -xh /var | sort -h | tail{{ end }}{{ if eq .code "disk-nearly-full" }}a disk of {{ .node }} is nearly full; delete files on {{ .node }}, or free bramble’s own data with bramble log trim. To see what takes the space, run there: sudo du -xh /var | sort -h | tail{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleStorageNearlyFull" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "disk-full" }}the disk of {{ .node }} is full; delete files on {{ .node }}, or free bramble’s own data with bramble log trim. To see what takes the space, run there: sudo du -xh /var | sort -h | tail{{ end }}{{ if eq .code "disk-nearly-full" }}a disk of {{ .node }} is nearly full; delete files on {{ .node }}, or free bramble’s own data with bramble log trim. To see what takes the space, run there: sudo du -xh /var | sort -h | tail{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblestoragenearlyfull
       - alert: BrambleDiskDamaged
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskDamaged"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskDamaged"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskDamaged"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskDamaged"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleDiskDamaged"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleDiskDamaged" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} has unrepaired damage; start every member that is down, and make room on {{ .node }} if its disk is full. Remove or erase no other member meanwhile, since it may have the only intact copy{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleDiskDamaged" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} has unrepaired damage; start every member that is down, and make room on {{ .node }} if its disk is full. Remove or erase no other member meanwhile, since it may have the only intact copy{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblediskdamaged
       - alert: BrambleDiskRepaired
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskRepaired"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskRepaired"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleDiskRepaired"} and last_over_time(cluster:bramble_problem:level{alert="BrambleDiskRepaired"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleDiskRepaired"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleDiskRepaired" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} has lost data, which the server has repaired; replace the SD card or disk of {{ .node }}, because one that has lost data usually loses more{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleDiskRepaired" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the disk of {{ .node }} has lost data, which the server has repaired; replace the SD card or disk of {{ .node }}, because one that has lost data usually loses more{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblediskrepaired
       - alert: BrambleNodeCrashing
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeCrashing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeCrashing"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeCrashing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeCrashing"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleNodeCrashing"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeCrashing" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "server-crashing" }}the server of {{ .node }} keeps crashing; look for the cause, such as a lack of memory, on {{ .node }}. Each crash counts for an hour: sudo journalctl -u bramble{{ end }}{{ if eq .code "node-rebooting" }}{{ .node }} keeps rebooting without a shutdown; check the power supply of {{ .node }}, and read the end of its previous boot. Each reboot counts for an hour: sudo journalctl -b -1 -e{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNodeCrashing" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "server-crashing" }}the server of {{ .node }} keeps crashing; look for the cause, such as a lack of memory, on {{ .node }}. Each crash counts for an hour: sudo journalctl -u bramble{{ end }}{{ if eq .code "node-rebooting" }}{{ .node }} keeps rebooting without a shutdown; check the power supply of {{ .node }}, and read the end of its previous boot. Each reboot counts for an hour: sudo journalctl -b -1 -e{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenodecrashing
       - alert: BrambleFollowerLagging
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleFollowerLagging"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFollowerLagging"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleFollowerLagging"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFollowerLagging"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleFollowerLagging"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleFollowerLagging" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is more than ten seconds behind; wait while it catches up. If it does not, run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleFollowerLagging" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is more than ten seconds behind; wait while it catches up. If it does not, run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblefollowerlagging
       - alert: BrambleInternalErrors
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleInternalErrors"} and last_over_time(cluster:bramble_problem:level{alert="BrambleInternalErrors"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleInternalErrors"} and last_over_time(cluster:bramble_problem:level{alert="BrambleInternalErrors"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleInternalErrors"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleInternalErrors" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} failed a request with an internal error; report the bug, with the error from {{ .node }}: sudo journalctl -u bramble{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleInternalErrors" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} failed a request with an internal error; report the bug, with the error from {{ .node }}: sudo journalctl -u bramble{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleinternalerrors
       - alert: BrambleUnderVoltage
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleUnderVoltage"} and last_over_time(cluster:bramble_problem:level{alert="BrambleUnderVoltage"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleUnderVoltage"} and last_over_time(cluster:bramble_problem:level{alert="BrambleUnderVoltage"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleUnderVoltage"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleUnderVoltage" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} reports under-voltage; replace the power supply or the cable of {{ .node }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleUnderVoltage" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} reports under-voltage; replace the power supply or the cable of {{ .node }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleundervoltage
       - alert: BrambleTooHot
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleTooHot"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTooHot"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleTooHot"} and last_over_time(cluster:bramble_problem:level{alert="BrambleTooHot"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleTooHot"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleTooHot" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is too hot, and is throttling; give {{ .node }} a heat sink, a fan or more air{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleTooHot" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is too hot, and is throttling; give {{ .node }} a heat sink, a fan or more air{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambletoohot
       - alert: BrambleClockWrong
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleClockWrong"} and last_over_time(cluster:bramble_problem:level{alert="BrambleClockWrong"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleClockWrong"} and last_over_time(cluster:bramble_problem:level{alert="BrambleClockWrong"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleClockWrong"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleClockWrong" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the clock of {{ .node }} differs from those of the other nodes; let {{ .node }} reach a time server. To see its state, run there: timedatectl{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleClockWrong" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the clock of {{ .node }} differs from those of the other nodes; let {{ .node }} reach a time server. To see its state, run there: timedatectl{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleclockwrong
       - alert: BrambleClockUnsynchronised
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleClockUnsynchronised"} and last_over_time(cluster:bramble_problem:level{alert="BrambleClockUnsynchronised"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleClockUnsynchronised"} and last_over_time(cluster:bramble_problem:level{alert="BrambleClockUnsynchronised"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleClockUnsynchronised"})
         for: 900s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleClockUnsynchronised" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the clock of {{ .node }} is not synchronised; let {{ .node }} reach a time server. To see its state, run there: timedatectl{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleClockUnsynchronised" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the clock of {{ .node }} is not synchronised; let {{ .node }} reach a time server. To see its state, run there: timedatectl{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleclockunsynchronised
       - alert: BrambleGatewayDown
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleGatewayDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleGatewayDown"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleGatewayDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleGatewayDown"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleGatewayDown"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleGatewayDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the gateway of {{ .node }} is down; see why on {{ .node }}, and start it: sudo systemctl status bramble-gateway{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleGatewayDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the gateway of {{ .node }} is down; see why on {{ .node }}, and start it: sudo systemctl status bramble-gateway{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblegatewaydown
       - alert: BrambleFaultOverdue
-        expr: group by (cluster, node, kind, peer) (cluster:bramble_problem:level{alert="BrambleFaultOverdue"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFaultOverdue"}[20s]))
+        expr: group by (cluster, kind, node, peer) (cluster:bramble_problem:level{alert="BrambleFaultOverdue"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFaultOverdue"}[20s])) or max by (cluster, kind, node, peer) (cluster:bramble_problem:recent{alert="BrambleFaultOverdue"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q,kind=%q,peer=%q})" "BrambleFaultOverdue" $labels.cluster $labels.node $labels.kind $labels.peer | query }}{{ with (first .).Labels }}an injected fault ({{ .kind }}) on {{ .node }} is still active after its deadline; run sudo bramble fault clear on {{ .node }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,kind=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleFaultOverdue" $labels.cluster $labels.node $labels.kind $labels.peer | query }}{{ with (first .).Labels }}an injected fault ({{ .kind }}) on {{ .node }} is still active after its deadline; run sudo bramble fault clear on {{ .node }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblefaultoverdue
       - alert: BrambleLinkDown
-        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BrambleLinkDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLinkDown"}[20s]))
+        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BrambleLinkDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLinkDown"}[20s])) or max by (cluster, node, peer) (cluster:bramble_problem:recent{alert="BrambleLinkDown"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q,peer=%q})" "BrambleLinkDown" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}{{ .node }} receives nothing from {{ .peer }}; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleLinkDown" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}{{ .node }} receives nothing from {{ .peer }}; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblelinkdown
       - alert: BrambleLinkSlow
-        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BrambleLinkSlow"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLinkSlow"}[20s]))
+        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BrambleLinkSlow"} and last_over_time(cluster:bramble_problem:level{alert="BrambleLinkSlow"}[20s])) or max by (cluster, node, peer) (cluster:bramble_problem:recent{alert="BrambleLinkSlow"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q,peer=%q})" "BrambleLinkSlow" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}the link from {{ .node }} to {{ .peer }} is slow; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleLinkSlow" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}the link from {{ .node }} to {{ .peer }} is slow; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblelinkslow
       - alert: BramblePacketLoss
-        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BramblePacketLoss"} and last_over_time(cluster:bramble_problem:level{alert="BramblePacketLoss"}[20s]))
+        expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BramblePacketLoss"} and last_over_time(cluster:bramble_problem:level{alert="BramblePacketLoss"}[20s])) or max by (cluster, node, peer) (cluster:bramble_problem:recent{alert="BramblePacketLoss"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q,peer=%q})" "BramblePacketLoss" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}{{ .node }} misses datagrams from {{ .peer }}; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BramblePacketLoss" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}{{ .node }} misses datagrams from {{ .peer }}; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblepacketloss
       - alert: BrambleUdpDrops
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleUdpDrops"} and last_over_time(cluster:bramble_problem:level{alert="BrambleUdpDrops"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleUdpDrops"} and last_over_time(cluster:bramble_problem:level{alert="BrambleUdpDrops"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleUdpDrops"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleUdpDrops" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} drops datagrams because its socket buffer is full; reduce the load, or raise net.core.rmem_max; run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleUdpDrops" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ .node }} drops datagrams because its socket buffer is full; reduce the load, or raise net.core.rmem_max; run sudo bramble doctor on {{ .node }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleudpdrops
       - alert: BrambleVipUnheld
-        expr: group by (cluster, address) (cluster:bramble_problem:level{alert="BrambleVipUnheld"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipUnheld"}[20s]))
+        expr: group by (cluster, address) (cluster:bramble_problem:level{alert="BrambleVipUnheld"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipUnheld"}[20s])) or max by (cluster, address) (cluster:bramble_problem:recent{alert="BrambleVipUnheld"})
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,address=%q})" "BrambleVipUnheld" $labels.cluster $labels.address | query }}{{ with (first .).Labels }}no node holds the virtual address {{ .title }}; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,address=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleVipUnheld" $labels.cluster $labels.address | query }}{{ with (first .).Labels }}no node holds the virtual address {{ .title }}; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblevipunheld
       - alert: BrambleVipConflict
-        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipConflict"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipConflict"}[20s]))
+        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipConflict"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipConflict"}[20s])) or max by (cluster, address, node) (cluster:bramble_problem:recent{alert="BrambleVipConflict"})
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,address=%q,node=%q})" "BrambleVipConflict" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}{{ .node }} holds {{ .title }}, but another machine has it too; bramble status shows that machine’s MAC address; remove the address there{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,address=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleVipConflict" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}{{ .node }} holds {{ .title }}, but another machine has it too; bramble status shows that machine’s MAC address; remove the address there{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblevipconflict
       - alert: BrambleJobOverdue
-        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleJobOverdue"} and last_over_time(cluster:bramble_problem:level{alert="BrambleJobOverdue"}[20s]))
+        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleJobOverdue"} and last_over_time(cluster:bramble_problem:level{alert="BrambleJobOverdue"}[20s])) or max by (cluster, name) (cluster:bramble_problem:recent{alert="BrambleJobOverdue"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,name=%q})" "BrambleJobOverdue" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}the periodic job {{ .name }} has not succeeded in time; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleJobOverdue" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}the periodic job {{ .name }} has not succeeded in time; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblejoboverdue
       - alert: BrambleServiceDown
-        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceDown"}[20s]))
+        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceDown"}[20s])) or max by (cluster, kind, name) (cluster:bramble_problem:recent{alert="BrambleServiceDown"})
         for: 90s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q})" "BrambleServiceDown" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }}: {{ .state }}; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleServiceDown" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }}: {{ .state }}; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleservicedown
       - alert: BrambleVipPinned
-        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipPinned"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipPinned"}[20s]))
+        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipPinned"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipPinned"}[20s])) or max by (cluster, address, node) (cluster:bramble_problem:recent{alert="BrambleVipPinned"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,address=%q,node=%q})" "BrambleVipPinned" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}{{ .node }} has {{ .title }} permanently, so it cannot fail over; sudo bramble doctor on {{ .node }} shows how to remove it{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,address=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleVipPinned" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}{{ .node }} has {{ .title }} permanently, so it cannot fail over; sudo bramble doctor on {{ .node }} shows how to remove it{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblevippinned
       - alert: BrambleVipLastResort
-        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipLastResort"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipLastResort"}[20s]))
+        expr: group by (cluster, address, node) (cluster:bramble_problem:level{alert="BrambleVipLastResort"} and last_over_time(cluster:bramble_problem:level{alert="BrambleVipLastResort"}[20s])) or max by (cluster, address, node) (cluster:bramble_problem:recent{alert="BrambleVipLastResort"})
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,address=%q,node=%q})" "BrambleVipLastResort" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}no node passes the health check of {{ .title }}, so {{ .node }} holds it as a last resort; repair the service on {{ .node }}. To see why the check fails, run there: sudo bramble check-health {{ .address }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,address=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleVipLastResort" $labels.cluster $labels.address $labels.node | query }}{{ with (first .).Labels }}no node passes the health check of {{ .title }}, so {{ .node }} holds it as a last resort; repair the service on {{ .node }}. To see why the check fails, run there: sudo bramble check-health {{ .address }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleviplastresort
       - alert: BrambleFolderNotSaved
-        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleFolderNotSaved"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFolderNotSaved"}[20s]))
+        expr: group by (cluster, name) (cluster:bramble_problem:level{alert="BrambleFolderNotSaved"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFolderNotSaved"}[20s])) or max by (cluster, name) (cluster:bramble_problem:recent{alert="BrambleFolderNotSaved"})
         for: 120s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,name=%q})" "BrambleFolderNotSaved" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}changes to the folder of {{ .title }} are not saved; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleFolderNotSaved" $labels.cluster $labels.name | query }}{{ with (first .).Labels }}changes to the folder of {{ .title }} are not saved; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblefoldernotsaved
       - alert: BrambleFolderDiskFailing
-        expr: group by (cluster, kind, name, node) (cluster:bramble_problem:level{alert="BrambleFolderDiskFailing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFolderDiskFailing"}[20s]))
+        expr: group by (cluster, kind, name, node) (cluster:bramble_problem:level{alert="BrambleFolderDiskFailing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFolderDiskFailing"}[20s])) or max by (cluster, kind, name, node) (cluster:bramble_problem:recent{alert="BrambleFolderDiskFailing"})
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q,node=%q})" "BrambleFolderDiskFailing" $labels.cluster $labels.kind $labels.name $labels.node | query }}{{ with (first .).Labels }}{{ .node }} cannot run {{ .title }}, because the disk of its folder is read-only or returns I/O errors; read the disk’s errors with sudo dmesg on {{ .node }}, and repair or replace it{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleFolderDiskFailing" $labels.cluster $labels.kind $labels.name $labels.node | query }}{{ with (first .).Labels }}{{ .node }} cannot run {{ .title }}, because the disk of its folder is read-only or returns I/O errors; read the disk’s errors with sudo dmesg on {{ .node }}, and repair or replace it{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblefolderdiskfailing
       - alert: BrambleServiceRescued
-        expr: group by (cluster, kind, name, node) (cluster:bramble_problem:level{alert="BrambleServiceRescued"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceRescued"}[20s]))
+        expr: group by (cluster, kind, name, node) (cluster:bramble_problem:level{alert="BrambleServiceRescued"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceRescued"}[20s])) or max by (cluster, kind, name, node) (cluster:bramble_problem:recent{alert="BrambleServiceRescued"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q,node=%q})" "BrambleServiceRescued" $labels.cluster $labels.kind $labels.name $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is rescuing {{ .title }}, which has no saves or failover until a majority is back; bring back a majority of the servers, which ends the rescue and saves its files{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleServiceRescued" $labels.cluster $labels.kind $labels.name $labels.node | query }}{{ with (first .).Labels }}{{ .node }} is rescuing {{ .title }}, which has no saves or failover until a majority is back; bring back a majority of the servers, which ends the rescue and saves its files{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleservicerescued
       - alert: BrambleServiceCrashing
-        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceCrashing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceCrashing"}[20s]))
+        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceCrashing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceCrashing"}[20s])) or max by (cluster, kind, name) (cluster:bramble_problem:recent{alert="BrambleServiceCrashing"})
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q})" "BrambleServiceCrashing" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }} keeps crashing or hanging; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleServiceCrashing" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }} keeps crashing or hanging; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleservicecrashing
       - alert: BrambleServiceNotStarting
-        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceNotStarting"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceNotStarting"}[20s]))
+        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceNotStarting"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceNotStarting"}[20s])) or max by (cluster, kind, name) (cluster:bramble_problem:recent{alert="BrambleServiceNotStarting"})
         for: 900s
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q})" "BrambleServiceNotStarting" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }} is still starting; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleServiceNotStarting" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }} is still starting; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleservicenotstarting
       - alert: BrambleServiceDegraded
-        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceDegraded"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceDegraded"}[20s]))
+        expr: group by (cluster, kind, name) (cluster:bramble_problem:level{alert="BrambleServiceDegraded"} and last_over_time(cluster:bramble_problem:level{alert="BrambleServiceDegraded"}[20s])) or max by (cluster, kind, name) (cluster:bramble_problem:recent{alert="BrambleServiceDegraded"})
         for: 300s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,kind=%q,name=%q})" "BrambleServiceDegraded" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }}: {{ .state }}; bramble status shows why, and what to do{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q,name=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleServiceDegraded" $labels.cluster $labels.kind $labels.name | query }}{{ with (first .).Labels }}{{ .kind }} {{ .title }}: {{ .state }}; bramble status shows why, and what to do{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleservicedegraded
       - alert: BrambleAgentDown
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleAgentDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleAgentDown"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleAgentDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleAgentDown"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleAgentDown"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleAgentDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the agent of {{ .node }} is down, although its server runs; see why on {{ .node }}, and start it: sudo systemctl status bramble-agent{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleAgentDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the agent of {{ .node }} is down, although its server runs; see why on {{ .node }}, and start it: sudo systemctl status bramble-agent{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleagentdown
       - alert: BrambleAgentOutdated
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleAgentOutdated"} and last_over_time(cluster:bramble_problem:level{alert="BrambleAgentOutdated"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleAgentOutdated"} and last_over_time(cluster:bramble_problem:level{alert="BrambleAgentOutdated"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleAgentOutdated"})
         for: 60s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleAgentOutdated" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the agent of {{ .node }} is too old to report problems; finish the upgrade on {{ .node }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleAgentOutdated" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the agent of {{ .node }} is too old to report problems; finish the upgrade on {{ .node }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#brambleagentoutdated
+      - alert: BrambleNotificationsFailing
+        expr: group by (cluster, kind) (cluster:bramble_problem:level{alert="BrambleNotificationsFailing"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNotificationsFailing"}[20s])) or max by (cluster, kind) (cluster:bramble_problem:recent{alert="BrambleNotificationsFailing"})
+        for: 60s
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,kind=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNotificationsFailing" $labels.cluster $labels.kind | query }}{{ with (first .).Labels }}notifications by {{ .kind }} keep failing; correct monitoring_alerts, or repair the receiver. To see the error, run on a monitoring host: sudo journalctl -u prometheus-alertmanager{{ end }}{{ end }}'
+          runbook: docs/operations/runbook.md#bramblenotificationsfailing
       - alert: BrambleNodeExporterDown
-        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeExporterDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeExporterDown"}[20s]))
+        expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleNodeExporterDown"} and last_over_time(cluster:bramble_problem:level{alert="BrambleNodeExporterDown"}[20s])) or max by (cluster, node) (cluster:bramble_problem:recent{alert="BrambleNodeExporterDown"})
         for: 300s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeExporterDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the node_exporter of {{ .node }} is down; see why on {{ .node }}, and start it: sudo systemctl status prometheus-node-exporter{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleNodeExporterDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}the node_exporter of {{ .node }} is down; see why on {{ .node }}, and start it: sudo systemctl status prometheus-node-exporter{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenodeexporterdown
       - alert: BrambleBackupTooOld
-        expr: group by (cluster, location) (cluster:bramble_problem:level{alert="BrambleBackupTooOld"} and last_over_time(cluster:bramble_problem:level{alert="BrambleBackupTooOld"}[20s]))
+        expr: group by (cluster, location) (cluster:bramble_problem:level{alert="BrambleBackupTooOld"} and last_over_time(cluster:bramble_problem:level{alert="BrambleBackupTooOld"}[20s])) or max by (cluster, location) (cluster:bramble_problem:recent{alert="BrambleBackupTooOld"})
         for: 900s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,location=%q})" "BrambleBackupTooOld" $labels.cluster $labels.location | query }}{{ with (first .).Labels }}the cluster has no recent {{ .location }} backup; run sudo bramble doctor on a node that takes backups{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,location=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleBackupTooOld" $labels.cluster $labels.location | query }}{{ with (first .).Labels }}the cluster has no recent {{ .location }} backup; run sudo bramble doctor on a node that takes backups{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblebackuptooold
       - alert: BrambleBackupNotCopied
-        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleBackupNotCopied"} and last_over_time(cluster:bramble_problem:level{alert="BrambleBackupNotCopied"}[20s]))
+        expr: group by (cluster) (cluster:bramble_problem:level{alert="BrambleBackupNotCopied"} and last_over_time(cluster:bramble_problem:level{alert="BrambleBackupNotCopied"}[20s])) or max by (cluster) (cluster:bramble_problem:recent{alert="BrambleBackupNotCopied"})
         for: 900s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q})" "BrambleBackupNotCopied" $labels.cluster | query }}{{ with (first .).Labels }}no node copies backups to another machine any more; on one node, run sudo bramble auto-backup enable --copy-to USER@HOST:FOLDER, or with --no-copy if you want no copies{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleBackupNotCopied" $labels.cluster | query }}{{ with (first .).Labels }}no node copies backups to another machine any more; on one node, run sudo bramble auto-backup enable --copy-to USER@HOST:FOLDER, or with --no-copy if you want no copies{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblebackupnotcopied
+      - record: cluster:bramble_alert:ended
+        expr: last_over_time(ALERTS{alertname=~"Bramble.+",alertstate="firing"}[1m]) unless ALERTS{alertname=~"Bramble.+",alertstate="firing"}
+      - record: cluster:bramble_alert:recurring
+        expr: (ALERTS{alertname=~"Bramble.+",alertstate="firing"} and last_over_time(ALERTS{alertname=~"Bramble.+",alertstate="firing"}[20s])) and (last_over_time(cluster:bramble_alert:ended[2h]) or (cluster:bramble_alert:recurring{} and last_over_time(cluster:bramble_alert:recurring{}[20s])))
+      - record: cluster:bramble_problem:recent
+        expr: -group without () (last_over_time(cluster:bramble_problem:level{alert=~"BrambleTwoLeaders"}[1h]) and on (alert, cluster, term) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleNoLeader|BrambleMajorityLost|BrambleWritesStalled|BrambleNoToleranceLeft|BrambleLeaderFlapping|BrambleBackupNotCopied"}[1h]) and on (alert, cluster) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleTwoClusters"}[1h]) and on (alert, cluster, peer) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleRecordsLost|BrambleJobOverdue|BrambleFolderNotSaved"}[1h]) and on (alert, cluster, name) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleTableNearlyFull"}[1h]) and on (alert, cluster, table) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleDiskReadOnly|BrambleNodeUnreachable|BrambleNodeDown|BrambleFsyncSlow|BrambleStorageNearlyFull|BrambleDiskDamaged|BrambleDiskRepaired|BrambleNodeCrashing|BrambleFollowerLagging|BrambleInternalErrors|BrambleUnderVoltage|BrambleTooHot|BrambleClockWrong|BrambleClockUnsynchronised|BrambleGatewayDown|BrambleUdpDrops|BrambleAgentDown|BrambleAgentOutdated|BrambleNodeExporterDown"}[1h]) and on (alert, cluster, node) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleFaultOverdue"}[1h]) and on (alert, cluster, kind, node, peer) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleLinkDown|BrambleLinkSlow|BramblePacketLoss"}[1h]) and on (alert, cluster, node, peer) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleVipUnheld"}[1h]) and on (alert, cluster, address) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleVipConflict|BrambleVipPinned|BrambleVipLastResort"}[1h]) and on (alert, cluster, address, node) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleServiceDown|BrambleServiceCrashing|BrambleServiceNotStarting|BrambleServiceDegraded"}[1h]) and on (alert, cluster, kind, name) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleFolderDiskFailing|BrambleServiceRescued"}[1h]) and on (alert, cluster, kind, name, node) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleNotificationsFailing"}[1h]) and on (alert, cluster, kind) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname") or last_over_time(cluster:bramble_problem:level{alert=~"BrambleBackupTooOld"}[1h]) and on (alert, cluster, location) label_join(cluster:bramble_alert:recurring, "alert", "", "alertname"))
