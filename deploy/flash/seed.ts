@@ -1,14 +1,13 @@
 // Generates the files that Raspberry Pi OS reads at its first boot: cloud-init's seed from Trixie on, and a script for
 // Bookworm.
 //
-// The files stay readable on the boot partition, so they contain no password. For Wi-Fi they contain the pre-shared
-// key, which is derived from the SSID and the password and is valid for that network only.
+// They contain the Wi-Fi password itself, because WPA3 cannot use a key that is derived from it. Every user of the node
+// can read the boot partition, so the first boot removes the password there.
 
 import { createHash } from 'node:crypto';
 import { Scalar, stringify } from 'yaml';
 import type { NodeSettings } from './inventory.ts';
 import { GROUPS } from './users.ts';
-import { preSharedKey } from './wifi.ts';
 
 /** File contents by name, for the root of the boot partition. */
 export type Files = Readonly<Record<string, string>>;
@@ -18,6 +17,13 @@ const SSH: Files = { ssh: '' };
 
 const TIME_FILE = '/etc/systemd/timesyncd.conf.d/bramble.conf';
 
+/**
+ * cloud-init has stored the network's settings before it runs this. Should it ever read the file again, the new content
+ * makes it leave them alone.
+ */
+const FORGET_PASSWORD = `file=/boot/firmware/network-config
+test ! -f $file || { sync; echo 'network: {config: disabled}' >$file; sync; }`;
+
 /** The kernel arguments that run a first-boot script, either ours or Raspberry Pi Imager's. */
 const SCRIPT_ARGUMENTS = /\s+systemd\.(run=\S*|run_success_action=\S*|unit=kernel-command-line\.target)/g;
 
@@ -25,6 +31,9 @@ const SCRIPT_ARGUMENTS = /\s+systemd\.(run=\S*|run_success_action=\S*|unit=kerne
 function toYaml(value: object): string {
   return stringify(value, { compat: 'yaml-1.1', lineWidth: 0 });
 }
+
+/** For the owner's strings: cloud-init's parser also gives a meaning to plain scalars such as = and <<. */
+const quoted = (text: string): Scalar => Object.assign(new Scalar(text), { type: Scalar.QUOTE_DOUBLE });
 
 /** `cmdline` is the content of cmdline.txt. The result includes that file only if it must change. */
 export function cloudInitFiles(node: NodeSettings, cmdline = ''): Files {
@@ -81,6 +90,7 @@ function cloudConfig(node: NodeSettings): object {
     runcmd: [
       ['systemctl', 'enable', '--now', 'ssh'],
       ...(node.timeServers.length === 0 ? [] : [['systemctl', 'try-restart', 'systemd-timesyncd']]),
+      ...(node.wifi?.password ? [['sh', '-c', FORGET_PASSWORD]] : []),
     ],
   };
 }
@@ -97,13 +107,11 @@ function netplanConfig({ address, wifi }: NodeSettings): object {
         };
   // `optional`: the boot does not wait for a cable.
   if (wifi === undefined) return { version: 2, ethernets: { eth0: { ...link, optional: true } } };
-  // Always quoted: cloud-init's parser also gives a meaning to plain scalars such as = and <<.
-  const ssid = Object.assign(new Scalar(wifi.name), { type: Scalar.QUOTE_DOUBLE });
   const wlan0 = {
     ...link,
     optional: true,
     'regulatory-domain': wifi.country,
-    'access-points': new Map([[ssid, wifi.password === '' ? {} : { password: preSharedKey(wifi) }]]),
+    'access-points': new Map([[quoted(wifi.name), wifi.password ? { password: quoted(wifi.password) } : {}]]),
   };
   return { version: 2, ethernets: { eth0: { dhcp4: true, optional: true } }, wifis: { wlan0 } };
 }
@@ -166,7 +174,9 @@ function networkScript({ address, wifi }: NodeSettings): string {
       ? ''
       : installFile(`${folder}/eth0.nmconnection`, '600', connectionProfile('eth0', address));
   }
-  const key = wifi.password === '' ? '' : `\n[wifi-security]\nkey-mgmt=wpa-psk\npsk=${preSharedKey(wifi)}\n`;
+  // A key file has escapes, and drops a leading space. wpa-psk covers both WPA2 and WPA3.
+  const password = wifi.password?.replaceAll('\\', '\\\\').replaceAll(' ', '\\s');
+  const key = password ? `\n[wifi-security]\nkey-mgmt=wpa-psk\npsk=${password}\n` : '';
   const wlan0 = `${connectionProfile('wlan0', address)}\n[wifi]\nmode=infrastructure\nssid=${[...Buffer.from(wifi.name)].join(';')};\n${key}`;
   // A new image blocks the radio until the country is set.
   return `${installFile(`${folder}/wlan0.nmconnection`, '600', wlan0)}raspi-config nonint do_wifi_country ${wifi.country} || true

@@ -1,6 +1,5 @@
 // Reads and validates a node's Wi-Fi settings. No message contains the password, because messages end up in logs.
 
-import { pbkdf2Sync } from 'node:crypto';
 import { exactString, readString, type Variables, type Warn } from './variables.ts';
 
 export interface Wifi {
@@ -13,6 +12,7 @@ export interface Wifi {
 }
 
 const PRE_SHARED_KEY = /^[0-9a-f]{64}$/i;
+const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\ufffd-\uffff]/u;
 
 /** Returns null if the node uses Ethernet. The SSID and the password may start or end with a space. */
 export function readWifi(variables: Variables, warn: Warn): Wifi | null {
@@ -23,7 +23,7 @@ export function readWifi(variables: Variables, warn: Warn): Wifi | null {
     }
     return null;
   }
-  if (Buffer.byteLength(name) > 32 || /[\p{Cc}\p{Zl}\p{Zp}\ufffd-\uffff]/u.test(name)) {
+  if (Buffer.byteLength(name) > 32 || UNPRINTABLE.test(name)) {
     throw new Error(
       `bramble_wifi_name is ${JSON.stringify(name)}; it must be 1 to 32 bytes of printable UTF-8`,
     );
@@ -45,13 +45,7 @@ export function readWifi(variables: Variables, warn: Warn): Wifi | null {
 
 export function checkPassword(password: string): string {
   const bytes = Buffer.byteLength(password);
-  const isPassphrase = bytes >= 8 && bytes <= 63 && !/[\p{Cc}\ufffd]/u.test(password);
+  const isPassphrase = bytes >= 8 && bytes <= 63 && !UNPRINTABLE.test(password);
   if (password === '' || isPassphrase || PRE_SHARED_KEY.test(password)) return password;
   throw new Error('bramble_wifi_password must be 8 to 63 characters on one line, or 64 hexadecimal digits');
-}
-
-/** The key that wpa_passphrase(8) derives (IEEE 802.11i, H.4). */
-export function preSharedKey({ name, password }: Wifi): string {
-  if (password !== null && PRE_SHARED_KEY.test(password)) return password.toLowerCase();
-  return pbkdf2Sync(password ?? '', name, 4096, 32, 'sha1').toString('hex');
 }

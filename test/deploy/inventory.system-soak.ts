@@ -135,7 +135,7 @@ test('cloudInitFiles: PyYAML reads every name back as the same string', (t) => {
     'Ø"\\😀',
   ];
   const documents = names.flatMap((name) => {
-    const wifi = { name, country: 'NO', password: '' };
+    const wifi = { name, country: 'NO', password: name };
     const host = /^[a-z0-9-]+$/.test(name) ? name : 'null';
     const files = cloudInitFiles({
       name: host,
@@ -156,6 +156,6 @@ test('cloudInitFiles: PyYAML reads every name back as the same string', (t) => {
     t.is(parsed[2 * index].users[0].name, 'off');
     const { wlan0 } = parsed[2 * index + 1].network.wifis;
     t.is(wlan0['regulatory-domain'], 'NO');
-    t.deepEqual(Object.keys(wlan0['access-points']), [name]);
+    t.deepEqual(wlan0['access-points'], { [name]: { password: name } });
   }
 });

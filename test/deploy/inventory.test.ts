@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -133,17 +134,27 @@ test('readNode: reads the Wi-Fi settings, and no message shows the password', (t
   }
 });
 
-test('cloudInitFiles, firstRunFiles: the card holds the network’s key and not its password', (t) => {
+test('cloudInitFiles, firstRunFiles: the card holds the password itself, which WPA3 needs', (t) => {
   const node = readNode(INVENTORY, 'pi1');
-  // The example of IEEE 802.11i, H.4.3.
-  const wifi = { name: 'IEEE', country: 'GB', password: 'password' };
-  const key = 'f42c6fc52df0ebef9ebb4b90b38a5f902e83fe1b135a70e23aed762e9710a12e';
+  const wifi = { name: 'IEEE', country: 'GB', password: ` a\\n'$HOME"#` };
   const { network } = parse(cloudInitFiles({ ...node, wifi })['network-config'] as string);
-  t.deepEqual(network.wifis.wlan0['access-points'], { IEEE: { password: key } });
+  t.deepEqual(network.wifis.wlan0['access-points'], { IEEE: { password: wifi.password } });
   t.deepEqual(network.wifis.wlan0.addresses, ['192.168.1.11/24']);
   const script = firstRunFiles({ ...node, wifi }, 'quiet')['firstrun.sh'] as string;
-  t.regex(script, new RegExp(`ssid=73;69;69;69;\\n[^]*psk=${key}\\n`));
-  t.notRegex(script, /password/);
+  t.regex(script, /ssid=73;69;69;69;\n/);
+  t.true(script.split('\n').includes(String.raw`psk=\sa\\n'$HOME"#`));
+});
+
+test('cloudInitFiles: the first boot removes the Wi-Fi password from the boot partition', (t) => {
+  const wifi = { name: 'Home', country: 'GB', password: 'correct horse' };
+  const files = cloudInitFiles({ ...readNode(INVENTORY, 'pi1'), wifi });
+  const { 'network-config': network = '', ...others } = files;
+  t.notRegex(Object.values(others).join(), /correct horse/);
+  const boot = temporaryFolder(t);
+  writeFileSync(join(boot, 'network-config'), network);
+  const [shell, flag, script] = parse(files['user-data'] as string).runcmd.at(-1);
+  execFileSync(shell, [flag, `sync() { :; }; ${script.replace('/boot/firmware', boot)}`]);
+  t.deepEqual(parse(readFileSync(join(boot, 'network-config'), 'utf8')), { network: { config: 'disabled' } });
 });
 
 test('readNode: accepts the example inventory', (t) => {
