@@ -16,6 +16,7 @@ import { thisNode } from '../../host/installation/node-config.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import { queryTool } from '../../host/process/system-tool.ts';
 import type { ServerConfig } from '../server/server-config.ts';
+import { type BackupFailure, explainFailure } from './backup-failure.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { listOtherBackups } from './other-backups.ts';
 import { localClusterId } from './servers.ts';
@@ -25,7 +26,7 @@ export interface BackupState extends NodeBackups {
   readonly hasPython: boolean;
   readonly hasFailed: boolean;
   /** What the failed run has reported, if that is known. */
-  readonly failure?: string | undefined;
+  readonly failure?: BackupFailure | null;
   /** Whether a run has ever stored a backup. */
   readonly hasStored: boolean;
   readonly ageMsMax: number;
@@ -43,7 +44,7 @@ export async function checkBackups(server: ServerConfig): Promise<readonly Findi
       hasPython: existsSync(PYTHON),
       // systemd forgets a failure at a reboot.
       hasFailed: failure !== null || (await succeeds('is-failed', 'bramble-backup.service')),
-      failure: failure?.message.split('\n')[0],
+      failure: failure && explainFailure(failure.step, failure.message, settings.state),
       hasStored: existsSync(join(settings.state, 'local')),
       ageMsMax: settings.max_age_seconds * 1_000,
     };
@@ -65,9 +66,13 @@ export function assessBackups(state: BackupState): Finding {
   if (!state.hasPython) return warning('backups', 'they need Python', 'sudo apt install python3');
   const remedy =
     'journalctl -u bramble-backup shows the cause; retry with sudo systemctl start bramble-backup';
-  const cause = state.failure ? ` (${state.failure})` : '';
+  const cause = state.failure?.cause ? ` (${state.failure.cause})` : '';
   if (state.hasFailed)
-    return warning('backups', `the last run failed${cause}; ${describeBackup(state)}`, remedy);
+    return warning(
+      'backups',
+      `the last run failed${cause}; ${describeBackup(state)}`,
+      state.failure?.remedy ?? remedy,
+    );
   // A unit whose disk cannot be mounted does not start, so it has not failed either.
   if (ageMs === null && state.hasStored)
     return warning(

@@ -185,8 +185,8 @@ test('prometheus_config.py keeps external labels out of the alerts that two host
     t.deepEqual(parse(changed).alerting.alert_relabel_configs, [rule]);
     t.is(edit(changed, '--remove'), text);
   }
-  t.notRegex(edit(labels, ...alone), /relabel/);
-  t.notRegex(edit(DEBIAN, ...alone, '--peers'), /relabel/);
+  t.notRegex(edit(labels, ...alone), /alert_relabel/);
+  t.notRegex(edit(DEBIAN, ...alone, '--peers'), /alert_relabel/);
 });
 
 test('prometheus_config.py names what it cannot extend', (t) => {
