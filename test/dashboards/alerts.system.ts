@@ -114,18 +114,22 @@ test('alerts: the summary has the sentence and the remedy of the row that fires'
     const values = { ...placeOf(code), cluster: code };
     return fill(`{cluster}: ${sentence}; ${remedy.replace(/\s+/g, ' ')}`, (field) => values[field]);
   };
+  // All clusters of one Prometheus share its Alertmanager.
+  const shared = 'notifications-failing';
   // Without any agent, each node would have an alert too.
   const series = {
     ...Object.assign(
       {},
-      ...ALERTING.filter((code) => code !== 'majority-lost').map((code) => clusterWith(code, 5, 5)),
+      ...ALERTING.filter((code) => code !== 'majority-lost' && code !== shared).map((code) =>
+        clusterWith(code, 5, 5),
+      ),
     ),
     ...scraped('majority-lost', () => ({ ...agent('n1', { leader: null }) }), { seconds: 5, nodes: ['n1'] }),
   };
-  const walk = {
+  const walk = (input: Record<string, string>, alerts: typeof ALERTS = []) => ({
     interval: '5s',
-    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-    alert_rule_test: ALERTS.map(({ name, codes }) => ({
+    input_series: Object.entries(input).map(([name, values]) => ({ series: name, values })),
+    alert_rule_test: alerts.map(({ name, codes }) => ({
       eval_time: '5s',
       alertname: name,
       exp_alerts: codes.map((code) => ({
@@ -136,9 +140,13 @@ test('alerts: the summary has the sentence and the remedy of the row that fires'
         },
       })),
     })),
-  };
+  });
+  const { apart, together } = Object.groupBy(ALERTS, ({ codes }) =>
+    codes.includes(shared) ? 'apart' : 'together',
+  );
+  const tests = [walk(series, together), walk(clusterWith(shared, 5, 5), apart)];
   writeFileSync(join(folder, 'rules.yml'), JSON.stringify(ruleGroups({ forSecondsMax: 0 })));
-  const file = { rule_files: ['rules.yml'], evaluation_interval: '5s', tests: [walk] };
+  const file = { rule_files: ['rules.yml'], evaluation_interval: '5s', tests };
   writeFileSync(join(folder, 'walk.yml'), JSON.stringify(file));
   await t.notThrowsAsync(promisify(execFile)('promtool', ['test', 'rules', join(folder, 'walk.yml')]));
 });

@@ -55,7 +55,8 @@ async function startAlertmanager(t: ExecutionContext, folder: string, receivers:
     '--storage.path=alertmanager',
     '--cluster.listen-address=',
   ];
-  startProgram(t, 'prometheus-alertmanager', [...flags, `--web.listen-address=${address}`], { folder });
+  const listen = `--web.listen-address=${address}`;
+  await startProgram(t, 'prometheus-alertmanager', [...flags, listen], { folder }).errorLine(/Listening/);
   return address;
 }
 

@@ -145,7 +145,15 @@ test('each problem has one level and place in the first screen, its alert, statu
   const healthy = { facts: named(cluster(), 'healthy') };
   // This row's level follows its alert, which the rules no longer read after a long step.
   const ofClock = incidents.filter(({ code }) => code === 'clock-unsynchronised');
-  const screens = { ...(await screensOf(t, [healthy, ...incidents])), ...(await screensOf(t, ofClock, 15)) };
+  // All clusters of one Prometheus share its Alertmanager.
+  const { shared = [], own = [] } = Object.groupBy(incidents, ({ code }) =>
+    code === 'notifications-failing' ? 'shared' : 'own',
+  );
+  const screens = {
+    ...(await screensOf(t, [healthy, ...own])),
+    ...(await screensOf(t, ofClock, 15)),
+    ...(await screensOf(t, shared)),
+  };
   t.like(screens.healthy, { health: 0, alerts: { length: 0 } });
   t.deepEqual(Object.values(listsOf(healthy, screens.healthy!)).flat(), []);
   const faults = incidents.flatMap((incident) => {
