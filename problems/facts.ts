@@ -18,6 +18,8 @@ export interface LinkFacts {
   /** The lowest value of the last seconds, which only an agent knows, and the highest. */
   readonly roundTripMs?: number | undefined;
   readonly peakRoundTripMs?: number | undefined;
+  /** The highest value that has recently lasted for some seconds. Only an agent knows it. */
+  readonly sustainedRoundTripMs?: number | undefined;
   /** The lost share in 20 s if it took several bursts, in 40 s, and in a minute. Only an agent knows them. */
   readonly loss?: number | undefined;
   readonly recentLoss?: number | undefined;

@@ -18,6 +18,8 @@ export class LinkHistory {
   readonly #lost = new Counter(60_000);
   readonly #received = new Counter(60_000);
   readonly #roundTripsMs = new Gauge(15_000);
+  /** The lowest round trip of each five seconds, which a single late probe does not raise. */
+  readonly #sustainedMs = new Gauge(15_000);
   #cutAtMs = -Infinity;
 
   constructor(peer: string) {
@@ -38,7 +40,10 @@ export class LinkHistory {
     this.#lost.observe(metrics.get(lost) ?? 0, nowMs, counts);
     this.#received.observe(metrics.get(received) ?? 0, nowMs, counts);
     const roundTripMs = metrics.get(roundTrip);
-    if (roundTripMs !== null && !isCut) this.#roundTripsMs.observe(roundTripMs, nowMs);
+    if (roundTripMs === null || isCut) return;
+    this.#roundTripsMs.observe(roundTripMs, nowMs);
+    const lasting = this.#roundTripsMs.values(nowMs - 5_500, 4_000);
+    if (lasting.length > 0) this.#sustainedMs.observe(Math.min(...lasting), nowMs);
   }
 
   #lostShare(sinceMs: number): number {
@@ -52,6 +57,7 @@ export class LinkHistory {
     // The first measurements after an outage may include the outage.
     const lasting = this.#roundTripsMs.values(nowMs - 10_000, 6_000);
     const recent = this.#roundTripsMs.values(nowMs - 15_000);
+    const sustained = this.#sustainedMs.values(nowMs - 15_000);
     const wasCut = nowMs - this.#cutAtMs <= CUT_REMEMBERED_MS;
     const recentLoss = this.#lostShare(nowMs - 40_000);
     return {
@@ -59,6 +65,7 @@ export class LinkHistory {
       wasCut: wasCut || undefined,
       roundTripMs: lasting.length === 0 ? undefined : Math.round(Math.min(...lasting)),
       peakRoundTripMs: recent.length === 0 ? undefined : Math.round(Math.max(...recent)),
+      sustainedRoundTripMs: sustained.length === 0 ? undefined : Math.round(Math.max(...sustained)),
       recentLoss: wasCut ? undefined : recentLoss,
       ...(recentLoss > 0 && {
         loss: this.#lost.spanMs(nowMs - 20_000) >= BURST_MS ? this.#lostShare(nowMs - 20_000) : 0,

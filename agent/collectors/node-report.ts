@@ -45,6 +45,7 @@ const facts = z.object({
           wasCut: flag,
           roundTripMs: amount,
           peakRoundTripMs: amount,
+          sustainedRoundTripMs: amount,
           loss: amount,
           recentLoss: amount,
           minuteLoss: amount,

@@ -125,8 +125,13 @@ export const delays: Rule = (facts, earlier) => {
   const { link: slowMs, ofNode, alert } = LIMITS.roundTripMs;
   const measured = linksOf(facts).filter(({ peakRoundTripMs }) => peakRoundTripMs !== undefined);
   const bad = measured.filter(({ roundTripMs = 0 }) => roundTripMs >= slowMs);
-  const isSuspect = ({ peakRoundTripMs = 0 }: Link): boolean => peakRoundTripMs >= ofNode;
+  // A peak would not do: after one hiccup of a third node, both ends of a slow link would be blamed.
+  const isSuspect = ({ roundTripMs = 0, sustainedRoundTripMs = 0 }: Link): boolean =>
+    Math.max(roundTripMs, sustainedRoundTripMs) >= ofNode;
   const nodes = blame(facts, { code: 'node-slow', measured, bad, isSuspect });
+  // Both ends measure the same round trip.
+  const isRepeated = (node: string, peer: string): boolean =>
+    peer < node && bad.some((other) => other.node === peer && other.peer === node);
   return [
     ...nodes.map((found) => ({ ...found, cause: causeAt(earlier, ['cpu-starved'], found.node ?? '') })),
     ...bad.map(
@@ -135,7 +140,9 @@ export const delays: Rule = (facts, earlier) => {
         node,
         peer,
         detail: `a round trip takes ${compactDuration(roundTripMs)}`,
-        cause: causeAt([...earlier, ...nodes], ['cpu-starved', 'node-slow'], node, peer),
+        cause:
+          causeAt([...earlier, ...nodes], ['cpu-starved', 'node-slow'], node, peer) ??
+          (isRepeated(node, peer) ? 'link-slow' : undefined),
         isBelowAlert: roundTripMs <= alert,
       }),
     ),

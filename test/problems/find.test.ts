@@ -125,6 +125,20 @@ const CASES: Record<string, readonly [facts: Facts, listed: string[], alerts: st
     ['link-slow n2 → n3'],
     [],
   ],
+  'one slow link, which both ends measure, after a hiccup of the third node': [
+    cluster(
+      linksOf('n2', { peakRoundTripMs: 700 }),
+      link('n1', 'n3', slow(200)),
+      link('n3', 'n1', slow(200)),
+    ),
+    ['link-slow n1 → n3'],
+    [],
+  ],
+  'a slow node whose other link has just recovered': [
+    cluster(linksOf('n3', { sustainedRoundTripMs: 200 }), link('n2', 'n3', slow(200))),
+    ['node-slow n3'],
+    [],
+  ],
   'a lossy node': [cluster(link('*', 'n3', lossy(0.05))), ['node-lossy n3'], []],
   'a loss that the node’s other links may yet show': [
     cluster(link('n2', 'n3', { ...lossy(0.05), hasLossLasted: false })),
