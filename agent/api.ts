@@ -165,6 +165,9 @@ export interface LockView {
   readonly pausable?: true;
 }
 
+/** How long the lab's client waits for a lock in order to be paused as its holder. */
+export const HOLDER_WAIT_MS = 10_000;
+
 /** A gap between writes of at most this length is not reported as a stall. */
 export const STALL_MS_MIN = 300;
 

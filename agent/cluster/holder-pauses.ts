@@ -4,13 +4,16 @@
  * request succeeds only when a later report shows the paused holder.
  */
 
-import type { Clock } from 'bramble';
-import type { ScenarioView } from '../api.ts';
+import type { Clock, Timer } from 'bramble';
+import { HOLDER_WAIT_MS, type ScenarioView } from '../api.ts';
 import { callRemoteAgent, type RemoteAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
 
-/** The lab reports every second, and its client must then start and wait for the lock. */
-const PAUSE_TIMEOUT_MS = 15_000;
+/**
+ * The time for the lab to fetch a request, and then again to report the pause. The lab gives up earlier, so that no
+ * holder is paused after the request has failed.
+ */
+const PAUSE_TIMEOUT_MS = HOLDER_WAIT_MS + 5_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
@@ -22,12 +25,19 @@ export interface HolderPausesOptions {
   readonly others: () => readonly (RemoteAgent & { readonly scenario: ScenarioView | null })[];
 }
 
+interface Pending {
+  readonly lock: string;
+  readonly outcome: PromiseWithResolvers<void>;
+  readonly isDelivered: boolean;
+  readonly timer: Timer;
+}
+
 const canPause = (scenario: ScenarioView | null, lock: string): boolean =>
   scenario?.pausable?.includes(lock) === true;
 
 export class HolderPauses {
   readonly #options: HolderPausesOptions;
-  #pending: { readonly lock: string; readonly onPaused: () => void; isDelivered: boolean } | null = null;
+  #pending: Pending | null = null;
 
   constructor(options: HolderPausesOptions) {
     this.#options = options;
@@ -59,19 +69,18 @@ export class HolderPauses {
 
   #untilPaused(lock: string): Promise<void> {
     if (this.#pending !== null) throw conflict('busy', 'Another holder is about to be paused');
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.after(PAUSE_TIMEOUT_MS, () => {
-        this.#pending = null;
-        const cause = `the lab’s client did not get the lock within ${PAUSE_TIMEOUT_MS / 1_000} s`;
-        reject(conflict('not-paused', `No holder has been paused: ${cause}`));
-      });
-      const onPaused = (): void => {
-        this.#pending = null;
-        timer.cancel();
-        resolve();
-      };
-      this.#pending = { lock, onPaused, isDelivered: false };
+    const outcome = Promise.withResolvers<void>();
+    this.#wait({ lock, outcome, isDelivered: false }, 'the lab did not fetch the request');
+    return outcome.promise;
+  }
+
+  #wait(request: Omit<Pending, 'timer'>, failure: string): void {
+    this.#pending?.timer.cancel();
+    const timer = this.#options.clock.after(PAUSE_TIMEOUT_MS, () => {
+      this.#pending = null;
+      request.outcome.reject(conflict('not-paused', `No holder has been paused: ${failure}`));
     });
+    this.#pending = { ...request, timer };
   }
 
   /** Call this after each report of the lab. Returns the lock of a request that the lab has not received yet. */
@@ -79,10 +88,15 @@ export class HolderPauses {
     const pending = this.#pending;
     if (pending === null) return null;
     if (!pending.isDelivered) {
-      pending.isDelivered = true;
+      const failure = `the lab’s client did not get the lock within ${HOLDER_WAIT_MS / 1_000} s`;
+      this.#wait({ ...pending, isDelivered: true }, failure);
       return pending.lock;
     }
-    if (this.#options.localScenario()?.paused?.lock === pending.lock) pending.onPaused();
+    if (this.#options.localScenario()?.paused?.lock === pending.lock) {
+      this.#pending = null;
+      pending.timer.cancel();
+      pending.outcome.resolve();
+    }
     return null;
   }
 }

@@ -69,12 +69,12 @@ export class Agents {
   }
 
   /**
-   * Reports to one agent, which shares the state with the others. The run continues if no agent responds. Resolves to
-   * the lock whose holder a user has requested to pause, or to null.
+   * Reports to one agent, preferably that of `node`, which shares the state with the others. The run continues if no
+   * agent responds. Resolves to the lock whose holder a user has requested to pause, or to null.
    */
-  async report(scenario: ScenarioView): Promise<string | null> {
+  async report(scenario: ScenarioView, node: string | null = null): Promise<string | null> {
     try {
-      const { url } = await this.#client.agentFor(null);
+      const { url } = await this.#client.agentFor(node);
       const { pause } = await this.#client.request<ScenarioResponse>(`${url}/api/scenario`, 'PUT', scenario);
       return pause ?? null;
     } catch (error) {

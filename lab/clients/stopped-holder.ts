@@ -11,7 +11,7 @@ import { readLines, withoutOwnSettings } from '../local/child.ts';
 import type { Access } from './access.ts';
 
 /** How long the holder is paused: longer than the default lease of 2 s. */
-const PAUSE_MS = 2_600;
+export const PAUSE_MS = 2_600;
 
 export interface StoppedHolderOptions {
   /** The program's entry file, or null in a single-file binary. */

@@ -1,41 +1,51 @@
-/** Subscribes to an agent's event stream (cluster views and timeline events) while the lab runs. */
+/** Subscribes to the event stream (cluster views and timeline events) of one of the lab's agents while the lab runs. */
 
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView, TimelineEvent } from '../../agent/api.ts';
 
-/** Delay before reconnecting to the agent. */
+/** Delay before connecting to the next agent. */
 const RECONNECT_DELAY_MS = 500;
+/** An agent sends a view every second. One that sends nothing for this long may be frozen. */
+const IDLE_TIMEOUT_MS = 3_000;
 
 export interface FollowOptions {
-  /** The agent's base URL. */
-  readonly url: string;
+  /** The agents' base URLs. */
+  readonly urls: readonly string[];
   readonly signal: AbortSignal;
   readonly onEvent: (event: TimelineEvent) => void;
   readonly onView: (view: ClusterView) => void;
 }
 
-/** Resolves when the signal aborts. After a reconnect, the agent replays the missed events that it still has. */
-export async function follow({ url, signal, onEvent, onView }: FollowOptions): Promise<void> {
-  let lastEventId = 0;
-  while (!signal.aborted) {
+/** Resolves when the signal aborts. If an agent fails, the next one takes over, and replays the missed events. */
+export async function follow({ urls, signal, onEvent, onView }: FollowOptions): Promise<void> {
+  let heardAtMs = Number.NEGATIVE_INFINITY;
+  for (let turn = 0; !signal.aborted; turn++) {
+    // Each agent numbers its events by itself, so only their ages show which are new.
+    const sinceMs = heardAtMs;
+    const idle = new AbortController();
+    const idleTimer = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
     try {
-      const response = await fetch(new URL(`/api/events?after=${lastEventId}`, url), { signal });
+      const url = new URL('/api/events', urls[turn % urls.length]);
+      const response = await fetch(url, { signal: AbortSignal.any([signal, idle.signal]) });
       if (response.body === null) throw new Error('no events');
-      let event = '';
+      let name = '';
       for await (const line of createInterface({ input: Readable.fromWeb(response.body) })) {
-        if (line.startsWith('event: ')) event = line.slice('event: '.length);
+        if (line.startsWith('event: ')) name = line.slice('event: '.length);
         if (!line.startsWith('data: ')) continue;
+        idleTimer.refresh();
+        heardAtMs = performance.now();
         const data: unknown = JSON.parse(line.slice('data: '.length));
-        if (event === 'view') onView(data as ClusterView);
-        if (event !== 'happening') continue;
-        lastEventId = (data as TimelineEvent).id;
-        onEvent(data as TimelineEvent);
+        if (name === 'view') onView(data as ClusterView);
+        if (name === 'happening' && heardAtMs - (data as TimelineEvent).msAgo > sinceMs)
+          onEvent(data as TimelineEvent);
       }
     } catch (error) {
       // Connection errors are expected while an agent restarts. A parse error is a bug.
       if (error instanceof SyntaxError) throw error;
+    } finally {
+      clearTimeout(idleTimer);
     }
     await sleep(RECONNECT_DELAY_MS, undefined, { signal }).catch(() => {});
   }

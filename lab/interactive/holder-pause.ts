@@ -3,8 +3,9 @@
  * lease expires. The paused client then resumes and writes with its stale fencing token, which must be refused.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError } from 'bramble';
-import type { PausedHolderView } from '../../agent/api.ts';
+import { HOLDER_WAIT_MS, type PausedHolderView } from '../../agent/api.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import { StoppedHolder } from '../clients/stopped-holder.ts';
@@ -68,7 +69,7 @@ export class HolderPause {
       // The holder never releases its lock. The checker allows for a lease to expire without a recorded operation.
       const token = await history.record(
         { client, op: 'acquire', key: lock, arg: { shared: false, owner: `${client}.1`, depth: 1 } },
-        () => holder.token,
+        () => tokenInTime(holder),
         (granted) => ({ token: granted }),
       );
       const { resumed } = holder.stop();
@@ -84,6 +85,14 @@ export class HolderPause {
       holder.end();
     }
   }
+}
+
+/** The agent soon reports a failure, after which nobody expects a pause. */
+function tokenInTime({ token }: StoppedHolder): Promise<number> {
+  const late = sleep(HOLDER_WAIT_MS, null, { ref: false }).then(() => {
+    throw new Error(`the client did not get the lock within ${HOLDER_WAIT_MS / 1_000} s`);
+  });
+  return Promise.race([token, late]);
 }
 
 /** Appends with the stale token, like a program that ignores its lease. The servers must refuse the write. */

@@ -1,72 +1,76 @@
 /**
  * Measures the write stall of the latest faults: the longest gap between two acknowledged writes. Overlapping faults
  * count as one, because the history does not show which of them delayed a write. A fault is injected, or it is an outage
- * that the agents observe, such as a manual `kill -9`.
+ * that the agents observe, such as a manual `kill -9`, or it is a long gap itself, which the agents may have missed.
  *
  * This is the measure of clients/tally.ts, computed incrementally because the lab keeps no list of its writes.
  */
 
-import { type ClusterView, STALL_MS_MIN as NOTICEABLE_MS, type StallView } from '../../agent/api.ts';
-import { requestedFaults } from '../../agent/faults/as-requested.ts';
-import { describeFault } from '../../agent/faults/describe.ts';
+import { STALL_MS_MIN as NOTICEABLE_MS, type StallView } from '../../agent/api.ts';
+import {
+  DETECTION_MS,
+  describeCauses,
+  type Observed,
+  type Period,
+  type Trouble,
+  troublesIn,
+} from './stall-causes.ts';
 
 /** The workload writes many times a second, so a longer gap is a stall. */
 const STALL_MS_MIN = 1_000;
 
-/** The agents may observe an outage this long after its stall. Its symptoms within this time count as one fault. */
-const DETECTION_MS = 3_000;
-
-type Observed = Pick<ClusterView, 'faults' | 'leader' | 'term' | 'nodes'>;
-
-const unresponsiveNodes = ({ nodes }: Observed): string[] =>
-  nodes.filter(({ role }) => role === 'unknown').map(({ id }) => id);
-
-/** Describes what has become worse between two views. */
-function newSymptoms(before: Observed, after: Observed): string[] {
-  const lost = unresponsiveNodes(after).filter((id) => !unresponsiveNodes(before).includes(id));
-  const hasLostLeader = before.leader !== null && (after.leader === null || after.term > before.term);
-  return [...lost.map((id) => `${id} not responding`), ...(hasLostLeader ? ['leader lost'] : [])];
-}
+const lengthOf = ({ fromMs, toMs }: Period): number => toMs - fromMs;
 
 export class StallMeter {
-  #hasActiveFault = false;
   /** True from the start of a fault until the first acknowledged write after its end. */
   #isMeasuring = false;
-  /** Descriptions of the injected faults in the current measurement, by id. */
-  readonly #faults = new Map<string, string>();
-  /** The symptoms in the current measurement. They describe it if no fault was injected. */
-  readonly #symptoms = new Set<string>();
-  #symptomAtMs = Number.NEGATIVE_INFINITY;
-  #previous: Observed | null = null;
+  /** The troubles since the measurement began, or else the recent ones, by id. */
+  readonly #troubles = new Map<string, Trouble & Period>();
+  /** The measurement lasts until a view of this time, because the agents observe an outage's symptoms one by one. */
+  #settlesAtMs = Number.NEGATIVE_INFINITY;
+  #previous: { readonly view: Observed; readonly atMs: number } | null = null;
   #lastWriteAtMs: number | null = null;
-  /** The gaps between writes that ended within DETECTION_MS before the last write. */
-  #recentGaps: { readonly ms: number; readonly endedAtMs: number }[] = [];
-  /** Null before the first fault, and until a write is acknowledged after the latest fault started. */
-  longestMs: number | null = null;
+  /** The last noticeable gap that belongs to no measurement. The agents may yet observe its cause. */
+  #strayGap: Period | null = null;
+  #longestGap: Period | null = null;
   /** The last completed measurement, if any. */
   last: StallView | null = null;
 
-  /** Records the state of the cluster at `nowMs`, on the clock of the writes. */
-  observe(view: Observed, nowMs: number): void {
-    // Before the first write, the cluster is still starting.
-    const symptoms =
-      this.#previous === null || this.#lastWriteAtMs === null ? [] : newSymptoms(this.#previous, view);
-    this.#previous = view;
-    this.#hasActiveFault = view.faults.length > 0;
-    if (!this.#isMeasuring && (this.#hasActiveFault || symptoms.length > 0)) this.#begin(nowMs);
-    for (const fault of requestedFaults({ faults: view.faults }))
-      this.#faults.set(fault.id, describeFault(fault));
-    for (const symptom of symptoms) this.#symptoms.add(symptom);
-    if (symptoms.length > 0 && !this.#hasActiveFault) this.#symptomAtMs = nowMs;
+  /** Null before the first fault, and until a write is acknowledged after the latest fault started. */
+  get longestMs(): number | null {
+    return this.#longestGap && lengthOf(this.#longestGap);
   }
 
-  #begin(nowMs: number): void {
-    const missed = this.#recentGaps.filter(({ endedAtMs }) => nowMs - endedAtMs < DETECTION_MS);
-    const stalls = missed.map(({ ms }) => ms).filter((ms) => ms > NOTICEABLE_MS);
+  /** Records the state of the cluster at `nowMs`, on the clock of the writes. */
+  observe(view: Observed, nowMs: number): void {
+    const previous = this.#previous;
+    const previousAtMs = previous?.atMs ?? nowMs;
+    this.#previous = { view, atMs: nowMs };
+    // Before the first write, the cluster is still starting.
+    const troubles = troublesIn(view, previous?.view ?? null).filter(
+      ({ type }) => type === 'fault' || this.#lastWriteAtMs !== null,
+    );
+    const isNewOutage = ({ type, id }: Trouble): boolean =>
+      (type === 'silence' || type === 'leader-loss') && this.#troubles.get(id)?.toMs !== previousAtMs;
+    const hasNewOutage = troubles.some(isNewOutage);
+    // Since the previous view, anything may have happened.
+    const sinceMs = previousAtMs - DETECTION_MS;
+    if (!this.#isMeasuring) {
+      for (const [id, { toMs }] of this.#troubles) if (toMs < sinceMs) this.#troubles.delete(id);
+      if (view.faults.length > 0 || hasNewOutage)
+        this.#begin(this.#strayGap !== null && this.#strayGap.toMs > sinceMs ? this.#strayGap : null);
+    }
+    for (const trouble of troubles) {
+      const fromMs = this.#troubles.get(trouble.id)?.fromMs ?? previousAtMs;
+      this.#troubles.set(trouble.id, { ...trouble, fromMs, toMs: nowMs });
+    }
+    if (hasNewOutage && view.faults.length === 0) this.#settlesAtMs = nowMs + DETECTION_MS;
+  }
+
+  #begin(gap: Period | null): void {
     this.#isMeasuring = true;
-    this.longestMs = this.#hasActiveFault || stalls.length === 0 ? null : Math.max(...stalls);
-    this.#faults.clear();
-    this.#symptoms.clear();
+    this.#longestGap = gap;
+    this.#strayGap = null;
   }
 
   /** The length of the stall in progress, whatever its cause, or null if writes succeed. */
@@ -77,24 +81,32 @@ export class StallMeter {
 
   /** Records an acknowledged write at `atMs` on a monotonic clock. */
   recordWrite(atMs: number): void {
-    if (this.#lastWriteAtMs !== null) {
-      const ms = atMs - this.#lastWriteAtMs;
-      if (this.#isMeasuring) this.longestMs = Math.max(this.longestMs ?? 0, ms);
-      const recent = this.#recentGaps.filter(({ endedAtMs }) => atMs - endedAtMs < DETECTION_MS);
-      this.#recentGaps = [...recent, { ms, endedAtMs: atMs }];
-    }
+    const gap = { fromMs: this.#lastWriteAtMs ?? atMs, toMs: atMs };
     this.#lastWriteAtMs = atMs;
-    if (!this.#isMeasuring || this.#hasActiveFault || atMs - this.#symptomAtMs < DETECTION_MS) return;
+    if (this.#isMeasuring) {
+      if (lengthOf(gap) >= (this.longestMs ?? 0)) this.#longestGap = gap;
+    } else if (lengthOf(gap) >= STALL_MS_MIN) {
+      this.#begin(gap);
+      this.#settlesAtMs = atMs + DETECTION_MS;
+    } else if (lengthOf(gap) > NOTICEABLE_MS) this.#strayGap = gap;
+    const { view, atMs: observedAtMs } = this.#previous ?? { atMs: Number.NEGATIVE_INFINITY };
+    if (this.#isMeasuring && view?.faults.length === 0 && observedAtMs >= this.#settlesAtMs)
+      this.#finish(this.#longestGap ?? gap, observedAtMs);
+  }
+
+  #finish(gap: Period, observedAtMs: number): void {
     this.#isMeasuring = false;
-    // An id distinguishes this measurement from the previous one.
-    const faults =
-      this.#faults.size > 0
-        ? this.#faults
-        : new Map([[`outage-${Math.round(atMs)}`, [...this.#symptoms].join(', ')]]);
+    const troubles = [...this.#troubles.values()];
+    const faults = troubles.filter(({ type }) => type === 'fault');
+    const ms = Math.round(lengthOf(gap));
+    const survived = (faults.length > 0 ? faults : troubles).map(({ text }) => text).join(', ');
     this.last = {
-      ms: Math.round(this.longestMs ?? 0),
-      faults: [...faults.keys()],
-      what: [...faults.values()].join(', '),
+      ms,
+      // An id distinguishes this measurement from the previous one.
+      faults: faults.length > 0 ? faults.map(({ id }) => id) : [`outage-${Math.round(gap.toMs)}`],
+      what: ms > NOTICEABLE_MS ? describeCauses(troubles, gap) : survived,
     };
+    for (const { id, type, toMs } of troubles)
+      if (type === 'fault' || toMs < observedAtMs) this.#troubles.delete(id);
   }
 }

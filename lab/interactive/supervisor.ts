@@ -70,6 +70,8 @@ class LabStatusBoard implements StatusBoard {
   readonly #agents: Agents;
   #shown: ScenarioView | null = null;
   #shownSince = 0;
+  /** The node whose agent sent the last view. Reports go there, so that they do not wait for a frozen agent. */
+  #followed: string | null = null;
   readonly #stallMeter = new StallMeter();
   /** The last leadership message that was printed. */
   #leadership: string | null = null;
@@ -87,7 +89,7 @@ class LabStatusBoard implements StatusBoard {
   async follow(signal: AbortSignal): Promise<void> {
     const { printer, cluster } = this.#lab;
     await follow({
-      url: cluster.console,
+      urls: cluster.describe().agents.map(({ url }) => url),
       signal,
       onView: (view) => this.#observe(view),
       onEvent: ({ kind, node, text }) => {
@@ -101,6 +103,7 @@ class LabStatusBoard implements StatusBoard {
   #observe(view: ClusterView): void {
     const { scenario, leader, term } = view;
     this.faults = view.faults;
+    this.#followed = view.node;
     const isScenarioRunning = scenario !== null && scenario.name !== NAME && !hasFinished(scenario);
     this.audit?.observe(view, isScenarioRunning, performance.now());
     this.#stallMeter.observe(view, performance.now());
@@ -138,7 +141,10 @@ class LabStatusBoard implements StatusBoard {
     const stalledForMs = work.pausable === undefined ? null : this.#stallMeter.ongoingMs(performance.now());
     const stall = stalledForMs === null ? {} : { stalledForMs };
     return mayShow
-      ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work })
+      ? this.#agents.report(
+          { name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work },
+          this.#followed,
+        )
       : null;
   }
 }

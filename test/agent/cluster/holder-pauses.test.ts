@@ -1,7 +1,7 @@
 // How a request to pause a lock's holder reaches the lab.
 
 import test from 'ava';
-import type { ScenarioView } from '../../../agent/api.ts';
+import { HOLDER_WAIT_MS, type ScenarioView } from '../../../agent/api.ts';
 import { HolderPauses } from '../../../agent/cluster/holder-pauses.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
@@ -54,4 +54,15 @@ test('HolderPauses: a request fails without a leader, without a pause, and for a
   t.like(await t.throwsAsync(pauses.request(null)), { status: 400 });
   state.hasLeader = false;
   t.like(await t.throwsAsync(pauses.request({ lock: 'files' })), { status: 409, code: 'no-leader' });
+});
+
+test('HolderPauses: a request that the lab fetches late does not fail while the lab’s client may still get the lock', async (t) => {
+  const { clock, state, pauses } = setUp();
+  const request = pauses.request({ lock: 'files' });
+  clock.advance(14_000);
+  t.is(pauses.onReport(), 'files');
+  clock.advance(HOLDER_WAIT_MS);
+  state.scenario = { ...lab, paused: { lock: 'files', token: 7, client: 'lab client 7' } };
+  pauses.onReport();
+  t.deepEqual(await request, { lock: 'files' });
 });
