@@ -79,6 +79,28 @@ test.serial('a client that waits does not show the result of its earlier request
   });
 });
 
+test.serial('a client that waits has an explanation at every moment', async (t) => {
+  const reasons = new Set<string>();
+  await simulated(() => {
+    const student = new Student(sceneNamed('stale-read'), new Prng(1));
+    const { player } = student;
+    student.press(['Write x', 'A']);
+    student.press(['Read x', 'B']);
+    Object.assign(player, { isPlaying: true, speed: 1 });
+    student.watch(1_500);
+    player.close();
+    for (const at of player.recording.steps)
+      for (const name of ['A', 'B']) {
+        const cluster = player.recording.stateAt(at);
+        if (!cluster.clients.get(name)?.pending.length) continue;
+        const [why] = panelContent(cluster, player.recording, { type: 'host', name }).answers;
+        reasons.add(why!.answer.split(/[,.]/)[0]!);
+      }
+  });
+  for (const reason of ['There is no leader', 'Its link to the leader', 'The leader'])
+    t.true(reasons.has(reason), reason);
+});
+
 test('a link that is cut anywhere after its scene is not whole', (t) => {
   const interventions = [
     { taken: 812, nowMs: 1_500.25, verb: 'cut', at: 'n1', to: 'n2' },

@@ -63,6 +63,25 @@ test.serial(
   },
 );
 
+test.serial('playground: a link that is copied during a replay has the action that began it', async (t) => {
+  const visitor = await Visitor.open(browser, `${address}#scene=stale-read`);
+  const { page } = visitor;
+  await visitor.playScene('stale-read', 2);
+  await page.getByText(/Its link to the leader, n\d, is cut/).waitFor();
+  await page.screenshot({ path: artifactPath('playground-waiting.png') });
+  await page.evaluate('navigator.clipboard.writeText = async (text) => { globalThis.copied = text; }; 0');
+  await page.evaluate(HOLD_WORKERS);
+  await page.evaluate('playground.seek(playground.player.timeMs - 100)');
+  await page.getByRole('button', { name: /^n3:/ }).press('Enter');
+  await page.locator('#chosen').getByRole('button', { name: 'Kill', exact: true }).click();
+  await page.locator('#share').click();
+  await page.evaluate('release()');
+  await visitor.until('globalThis.copied !== undefined');
+  t.regex(await page.evaluate('copied'), /~kill~n3/);
+  t.deepEqual(visitor.errors, []);
+  await visitor.close();
+});
+
 /** Runs in the page: the links that a click on less than a quarter of their length selects, or that Tab skips. */
 const HIDDEN_LINKS = `[...document.querySelectorAll('#picture .link')].filter((link) => {
   const wire = link.querySelector('.wire');

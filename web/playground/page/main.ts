@@ -217,7 +217,18 @@ function currentUrlState(): UrlState | null {
   };
 }
 
+/** True from a press of “Copy link” until the run has all of the user's actions, which may take a replay. */
+let isLinkWanted = false;
+
 byId('share').addEventListener('click', () => {
+  isLinkWanted = true;
+  setText(byId('share'), 'Copying …');
+  copyLinkWhenWhole();
+});
+
+function copyLinkWhenWhole(): void {
+  if (!isLinkWanted || run?.player.hasPendingActions) return;
+  isLinkWanted = false;
   const moment = currentUrlState();
   if (moment !== null) address.write(moment);
   const showFeedback = (text: string): void => {
@@ -228,7 +239,7 @@ byId('share').addEventListener('click', () => {
     () => showFeedback('Copied'),
     () => showFeedback('It is in the address bar'),
   ) ?? showFeedback('It is in the address bar');
-});
+}
 
 // --- drawing -----------------------------------------------------------------------------------------------------------
 
@@ -309,6 +320,7 @@ function frame(now: number): void {
     } else if (player.replayProgress !== null) controls.draw();
     const moment = currentUrlState();
     if (moment !== null) address.follow(moment, player.isPlaying);
+    copyLinkWhenWhole();
   }
   lastFrameAt = now;
   requestAnimationFrame(frame);

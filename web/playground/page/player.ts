@@ -61,6 +61,8 @@ export class Player {
   #isBusy = false;
   /** Actions that the user took while a replay was in progress. */
   #queuedActions: (readonly Action[])[] = [];
+  /** The number of the last command with actions, until the worker has reported them. */
+  #actCommand: number | null = null;
   #replay: Replay | null = null;
   #prepareTimer: ReturnType<typeof setTimeout> | undefined;
   /** The kind of event that a pending seek is looking for, or null. */
@@ -97,6 +99,11 @@ export class Player {
   /** Whether the worker has executed all commands and reported their results. */
   get isIdle(): boolean {
     return !this.#isBusy && this.replayProgress === null;
+  }
+
+  /** Whether `interventions` still lacks an action that the user has taken. */
+  get hasPendingActions(): boolean {
+    return this.#queuedActions.length > 0 || this.#actCommand !== null;
   }
 
   #show(timeMs: number): void {
@@ -151,6 +158,7 @@ export class Player {
     this.#replay = null;
     this.replayProgress = null;
     this.#commands = 0;
+    this.#actCommand = null;
     this.#endSearch();
     this.#shownMs = 0;
     this.recording = recording;
@@ -187,6 +195,7 @@ export class Player {
     if (report.interventions.length > this.interventions.length && !this.isRewound)
       this.#show(Math.max(this.timeMs, report.interventions.at(-1)?.nowMs ?? 0));
     this.interventions = report.interventions;
+    if (report.commands >= (this.#actCommand ?? 0)) this.#actCommand = null;
     this.#isBusy = !report.isDone || report.commands < this.#commands;
     if (!this.#isBusy && this.#seekTarget !== null) {
       if (this.#isSeeking) this.seek(this.knownMs);
@@ -202,6 +211,7 @@ export class Player {
 
   #send(message: ToWorker): void {
     this.#commands += 1;
+    if (message.type === 'act') this.#actCommand = this.#commands;
     this.#isBusy = true;
     this.#worker?.postMessage(message);
   }

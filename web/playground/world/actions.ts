@@ -136,7 +136,7 @@ export function panelContent(
           title: `Client ${name}`,
           note: clientNote(cluster, name),
           buttons: clientButtons(cluster, name),
-          answers: whyClient(cluster, name),
+          answers: whyClient(cluster, name, recording.lastAsked(name, cluster.at)),
         };
       return {
         title: `Server ${name}`,

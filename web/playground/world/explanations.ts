@@ -220,7 +220,27 @@ export function whyServer(cluster: ClusterState, node: string): readonly Explana
 
 // --- clients -----------------------------------------------------------------------------------------------------------
 
-export function whyClient(cluster: ClusterState, name: string): readonly Explanation[] {
+/** Why a client has no response yet, although no lock keeps it waiting. */
+function whyNoResponse(cluster: ClusterState, name: string, asked: string | null): string {
+  if (cluster.clients.get(name)?.isAsleep) return 'It is asleep, so it neither sends nor receives.';
+  const leader = currentLeader(cluster);
+  if (leader === null) return 'There is no leader, so nothing can be committed. The client keeps retrying.';
+  const { node } = leader;
+  const isCut = (other: string): boolean =>
+    cluster.cuts.has(`${other}>${node}`) || cluster.cuts.has(`${node}>${other}`);
+  if (isCut(name)) return `Its link to the leader, ${node}, is cut, and no other server can respond for it.`;
+  if (asked !== null && asked !== node)
+    return `It last sent to ${asked}, and has not found the leader, ${node}, yet. It tries another server after a timeout or a redirect.`;
+  const reached = [...cluster.servers].filter(([other, { state }]) => state === 'up' && !isCut(other));
+  if (reached.length < quorumSize(cluster))
+    return `The leader, ${node}, reaches ${reached.length} of ${cluster.servers.size} servers, itself included, and needs ${quorumSize(cluster)} to commit a write or to confirm a read.`;
+  const slow = reached.filter(([, { isDiskSlow }]) => isDiskSlow).map(([other]) => other);
+  const disks = slow.length === 0 ? '' : ` The disk of ${list(slow)} is slow.`;
+  return `The leader, ${node}, responds once a majority has stored the write or confirmed the read. A lost datagram is sent again after a timeout.${disks}`;
+}
+
+/** `asked` is the server to which the client has last sent a request. */
+export function whyClient(cluster: ClusterState, name: string, asked: string | null): readonly Explanation[] {
   const view = cluster.clients.get(name);
   if (view === undefined) return [];
   const answers: Explanation[] = [];
@@ -241,10 +261,7 @@ export function whyClient(cluster: ClusterState, name: string): readonly Explana
         answer: `It sent fencing token ${view.held.token}. ${current === undefined ? 'That lock is free now' : `The lock’s token is ${current.token}, and ${current.client} has it`}.`,
       });
   }
-  if (view.pending.length > 0 && currentLeader(cluster) === null)
-    answers.push({
-      question: 'Why does it get no response?',
-      answer: 'There is no leader, so nothing can be committed. The client keeps retrying.',
-    });
+  if (view.pending.length > 0 && (answers.length === 0 || currentLeader(cluster) === null))
+    answers.push({ question: 'Why does it get no response?', answer: whyNoResponse(cluster, name, asked) });
   return answers;
 }

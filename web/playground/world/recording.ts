@@ -110,6 +110,13 @@ export class Recording {
     return found;
   }
 
+  /** The server to which a client has most recently sent a request, apart from keep-alives and the like. */
+  lastAsked(client: string, time: number): string | null {
+    const isRequest = ({ from, kind, at }: Flight): boolean =>
+      from === client && kind === 'client' && at <= time;
+    return this.#flights.findLast(isRequest)?.to ?? null;
+  }
+
   entry(index: number, term: number): EntryView | null {
     return this.#entries.get(`${index}.${term}`) ?? null;
   }
