@@ -69,3 +69,15 @@ export function percent(ratio: number): string {
 
 /** A fraction as a CSS length. */
 export const toPercent = (value: number): string => `${(value * 100).toFixed(2)}%`;
+
+/**
+ * Replaces the control characters, which a browser draws alike or not at all, so that a colour code reads `␛[31m`. Tabs
+ * and line endings stay.
+ */
+export const withControlPictures = (text: string): string =>
+  text.replace(/[^\P{Cc}\t\n\r]|\r(?!\n)/gu, (control) => {
+    const code = control.charCodeAt(0);
+    // Unicode has no pictures for the codes from 0x80 on.
+    if (code > 0x7f) return `<U+00${code.toString(16).toUpperCase()}>`;
+    return code === 0x7f ? '␡' : String.fromCharCode(0x2400 + code);
+  });

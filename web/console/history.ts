@@ -6,6 +6,7 @@ import type { TrendSample } from '../../agent/console-api.ts';
 import { requestedFaults } from '../../agent/faults/as-requested.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { addEvent, NO_ROWS, type Rows } from './events/event-rows.ts';
+import { describeEffect } from './faults/fault-kinds.ts';
 
 export const RETENTION_MS = 5 * 60_000;
 const SAMPLE_INTERVAL_MS_MIN = 900;
@@ -25,6 +26,8 @@ export interface LeaderChange {
 export interface FaultSpan {
   readonly id: string;
   readonly text: string;
+  /** For a bar that is too short for the text. */
+  readonly shortText: string;
   readonly fromMs: number;
   /** Null while the fault is active. */
   readonly toMs: number | null;
@@ -75,6 +78,8 @@ function withChange(
   return all.slice(Math.max(0, firstRetained));
 }
 
+const textsOf = (fault: FaultView) => ({ text: describeFault(fault), shortText: describeEffect(fault) });
+
 function updateFaults(history: History, view: ClusterView, nowMs: number): readonly FaultSpan[] {
   const active = requestedFaults(view);
   const activeIds = new Set(active.map(({ id }) => id));
@@ -83,7 +88,7 @@ function updateFaults(history: History, view: ClusterView, nowMs: number): reado
     .filter(({ id }) => !existing.has(id))
     .map((fault) => ({
       id: fault.id,
-      text: describeFault(fault),
+      ...textsOf(fault),
       fromMs: nowMs,
       toMs: null,
       expiresAtMs: nowMs + fault.expiresInMs,
@@ -107,7 +112,7 @@ function withFaultEvent(
   const { fault, atMs, hasEnded } = report;
   const { id } = fault;
   // A fault that no view included has already ended, and its end event follows.
-  const placeholder = { id, text: describeFault(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
+  const placeholder = { id, ...textsOf(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
   const existing = faults.find((item) => item.id === id) ?? placeholder;
   const span = hasEnded
     ? { ...existing, toMs: atMs }

@@ -20,7 +20,7 @@ import { startPages } from './pages/app.tsx';
 import { STALE_AFTER_MS } from './pages/pacing.ts';
 import { currentRoute } from './pages/router.ts';
 import { apiToken, readAgent, setApiToken } from './pages/session.ts';
-import { clock, latestView } from './pages/state.ts';
+import { clock, labCommand, latestView } from './pages/state.ts';
 import { drawHeadline } from './panels/headline.tsx';
 import { createLocks } from './panels/lock-queues.tsx';
 import { createStrips } from './panels/log-strips.tsx';
@@ -36,8 +36,6 @@ let view: ClusterView | null = null;
 let viewAtMs = 0;
 let history = NO_HISTORY;
 let isSuspended = false;
-/** The command that restarts the agent's lab. */
-let restartCommand: string | null = null;
 /** Whether the agent's address refuses connections. */
 let isUnreachable = false;
 
@@ -106,6 +104,7 @@ byId('flip').addEventListener('click', async () => {
 function draw(): void {
   if (view === null || isSuspended) return;
   const nowMs = clock.now();
+  const restartCommand = labCommand.value;
   drawHeadline(view, nowMs - viewAtMs, { isUnreachable, restartCommand, token: faultForm.token() });
   if (currentRoute.value.page !== 'cluster') return;
   // Freeze the diagram while disconnected, because the servers may still be healthy.
@@ -168,7 +167,7 @@ listen({
     drawSoon();
   },
   onLab(command) {
-    restartCommand = command;
+    labCommand.set(command);
     if (token !== '' && apiToken.value === null) setApiToken(labApiToken(token, hmacOfPage));
   },
   onUnreachable() {

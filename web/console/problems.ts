@@ -20,6 +20,11 @@ export const problemRows = ({ problems = [] }: Pick<ClusterView, 'problems'>): P
 const isOutage = ({ code, level }: Problem): boolean =>
   level === 'failure' && PROBLEMS[code].where === '{cluster}';
 
+/** The verdict of the headline, which may know of a killed leader before the other servers do. */
+export const isLeaderless = (view: ClusterView | null): boolean =>
+  view !== null &&
+  (effectiveLeader(view) === null || problemRows(view).some(({ code }) => code === 'no-leader'));
+
 export interface Summary {
   /** The level of the worst problem. */
   readonly tone: (typeof TONES)[keyof typeof TONES];
@@ -28,6 +33,8 @@ export interface Summary {
   readonly hasLeader?: boolean;
   readonly details: string;
   readonly counters?: string;
+  /** Where else to look while the page's own agent is unreachable. */
+  readonly otherConsoles?: readonly { readonly node: string; readonly url: string }[];
 }
 
 function describeServers(view: ClusterView, elapsedMs: number): string {

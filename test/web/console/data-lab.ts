@@ -16,6 +16,7 @@ import {
   temporaryFolder,
   WAIT_TIMEOUT_MS,
 } from '../../support/processes.ts';
+import { CLIPPED_TEXT } from './clipped-text.ts';
 
 export const SIZES = { projector: [1920, 1080], laptop: [1280, 800], phone: [390, 844] } as const;
 export type Device = keyof typeof SIZES;
@@ -112,13 +113,14 @@ export const openPage = (page: Page, name: string): Promise<void> =>
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-/** Axe's serious and critical violations, and horizontal overflow. */
+/** Axe's serious and critical violations, clipped text, and horizontal overflow. */
 export async function usabilityProblems(page: Page): Promise<string[]> {
   if (await page.evaluate('window.axe === undefined')) await page.evaluate(AXE);
   return page.evaluate(`axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => [
     ...violations
       .filter(({ impact }) => impact === 'serious' || impact === 'critical')
       .flatMap(({ id, nodes }) => nodes.slice(0, 3).map(({ target, failureSummary }) => id + ' ' + target + ' ' + failureSummary)),
+    ...${CLIPPED_TEXT},
     ...(document.documentElement.scrollWidth > innerWidth ? ['the page scrolls sideways'] : []),
   ])`);
 }

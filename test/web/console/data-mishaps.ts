@@ -3,7 +3,7 @@
 import type { ExecutionContext, TestFn } from 'ava';
 import type { Locator, Page } from 'playwright-core';
 import { artifactPath, holds } from '../../support/browser.ts';
-import { button, type DataLab, link, openPage, row, visit } from './data-lab.ts';
+import { button, type DataLab, HOME_TOKEN, link, openPage, row, visit } from './data-lab.ts';
 
 interface Mishap extends DataLab {
   readonly t: ExecutionContext;
@@ -106,23 +106,145 @@ async function lostResponses({ t, page, client }: Mishap): Promise<void> {
   await button(page, 'Save').click();
   await page.locator('pre').getByText('mine').waitFor();
 
-  // The page cannot check the write either, and the user changes the text before the retry.
-  await edit(page, 'lost', 'second');
-  await page.route(/\/v1\/keys\?/, (route) => route.abort());
-  await loseResponse();
-  await button(page, 'Save').click();
-  await page.getByText('may or may not have taken effect').waitFor();
-  await page.unrouteAll();
-  await editor(page).fill('third');
+  // The automatic retry is lost too. The user's own retry is recognized, although the key has changed again.
+  const failToSave = async (text: string): Promise<void> => {
+    await edit(page, 'lost', text);
+    await page.route(KEY_ROUTE, (route) => route.fetch().then(() => route.abort()));
+    await button(page, 'Save').press('Enter');
+    await page.getByText('may or may not have taken effect').waitFor();
+    await page.unrouteAll();
+  };
+  await failToSave('second');
+  await client.kv.put('lost', 'theirs');
   await button(page, 'Save').press('Enter');
-  await page.locator('pre').getByText('third').waitFor();
-  t.is((await client.kv.get('lost'))?.value, 'third');
+  await page.locator('pre').getByText('theirs').waitFor();
+  await button(page, 'Edit').waitFor();
+
+  // A changed text is another request.
+  await failToSave('third');
+  await editor(page).fill('fourth');
+  await button(page, 'Save').press('Enter');
+  await page.getByText('by your earlier attempt or by another client').waitFor();
+  await button(page, 'Overwrite').press('Enter');
+  await page.locator('pre').getByText('fourth').waitFor();
+  t.is((await client.kv.get('lost'))?.value, 'fourth');
 
   await loseResponse();
   await button(page, 'Delete').click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).press('Enter');
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   t.is(await client.kv.get('lost'), null);
+}
+
+async function equalValues({ t, page, client }: Mishap): Promise<void> {
+  await client.kv.put('counter', '5');
+  await openPage(page, 'Keys');
+  await edit(page, 'counter', '6');
+  await client.kv.add('counter', 1);
+  await button(page, 'Save').click();
+  await page.getByText('Not saved: another client has changed this key.').waitFor();
+  await button(page, 'Cancel').click();
+  await button(page, 'Delete').press('Enter');
+  await client.kv.delete('counter');
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).press('Enter');
+  await t.notThrowsAsync(page.getByText('Not deleted: this key no longer exists.').waitFor());
+}
+
+async function ttls({ t, page, client }: Mishap): Promise<void> {
+  await using lock = await client.lock('lease', { ttlMs: 60_000 });
+  await client.kv.put('lease', 'old', { lock, bound: true });
+  const save = async (action = 'Save'): Promise<void> => {
+    await button(page, action).press('Enter');
+    await button(page, 'Edit').waitFor();
+  };
+  await openPage(page, 'Keys');
+  await edit(page, 'lease', 'a');
+  await page.getByLabel('TTL').selectOption('Set a TTL');
+  await page.getByLabel('Expires after').fill('90');
+  await button(page, 'Save').press('Enter');
+  await page.getByText('Enter the TTL as a number with its unit').waitFor();
+  await page.getByLabel('Expires after').fill('10 min');
+  await save();
+  t.true((await client.kv.ttl('lease'))! > 300_000);
+  await edit(page, 'lease', 'b');
+  await page
+    .locator('.facts')
+    .getByText(/^(9|10).min/)
+    .waitFor();
+  await page.getByLabel('TTL').selectOption('Remove the TTL');
+  await save();
+  t.is(await client.kv.ttl('lease'), null);
+  t.like((await client.kv.page('lease', '', 1)).entries[0], { value: 'b', owner: { lock: 'lease' } });
+
+  await client.kv.put('brief', 'old', { ttlMs: 600_000 });
+  await edit(page, 'brief', 'mine');
+  await client.kv.touch('brief', 1);
+  await page.getByText('This key does not exist.').waitFor();
+  await button(page, 'Save').press('Enter');
+  await page.getByText('Not saved: this key has expired').waitFor();
+  await picture(page, 'expired');
+  await save('Create again');
+  t.true((await client.kv.ttl('brief'))! > 300_000, 'the key is not permanent');
+}
+
+async function otherUsers({ t, page, client, lab }: Mishap): Promise<void> {
+  await client.kv.put('home/door', 'stored');
+  await openPage(page, 'Keys');
+  const token = await page.evaluate<string>("sessionStorage.getItem('bramble-api-token')");
+  const signIn = async (text: string): Promise<void> => {
+    await page.getByLabel('API token').fill(text);
+    await page.keyboard.press('Enter');
+    await button(page, 'Sign out').waitFor();
+  };
+  const revoke = async (): Promise<void> => {
+    await page.route('**/gateway/**', (route) => route.fulfill({ status: 401, json: { detail: 'Revoked' } }));
+    await page.getByLabel('API token').fill('unknown');
+    await page.keyboard.press('Enter');
+    await page.unrouteAll();
+  };
+  const assertNoDrafts = async (): Promise<void> => {
+    await page.goto(new URL('/keys#prefix=home/&key=home/door', lab.console).href);
+    await page.locator('pre').getByText('stored').waitFor();
+    await button(page, 'New key').press('Enter');
+    t.is(await editor(page).inputValue(), '');
+    t.is(await page.getByText('Unsaved drafts').count(), 0);
+  };
+  await link(page, 'home/').click();
+  await edit(page, 'door', 'unsaved');
+  await button(page, 'New key').click();
+  await page.getByLabel('Key', { exact: true }).fill('secret/root');
+  await editor(page).fill('hunter2');
+  await revoke();
+  await signIn(HOME_TOKEN);
+  await assertNoDrafts();
+  await revoke();
+  await signIn(token);
+  t.is(await editor(page).inputValue(), 'hunter2');
+
+  await button(page, 'Sign out').click();
+  await page.getByText('This discards 2 unsaved drafts.').waitFor();
+  await picture(page, 'sign-out');
+  await button(page, 'Discard and sign out').press('Enter');
+  await signIn(token);
+  t.is(new URL(page.url()).hash, '');
+  await assertNoDrafts();
+}
+
+async function keyPages({ t, page, client }: Mishap): Promise<void> {
+  const keys = Array.from({ length: 120 }, (_, at) => `many/${100 + at}`);
+  await client.write(keys.map((put) => ({ put, value: 'a\0b\x1bc\x7fd\re\x85' })));
+  await openPage(page, 'Keys');
+  await link(page, 'many/').click();
+  for (const first of ['100', '150']) {
+    await link(page, first).waitFor();
+    await button(page, 'Next').press('Enter');
+  }
+  await link(page, '200').click();
+  await page.reload();
+  t.is(await page.locator('pre').textContent(), 'a␀b␛c␡d␍e<U+0085>');
+  await button(page, 'Previous').click();
+  await row(page, 'Keys', '150a␀b␛c').waitFor();
+  await picture(page, 'control-characters');
 }
 
 /** The second click lands on `second`, wherever the layout has put that. */
@@ -204,6 +326,10 @@ const MISHAPS = {
   'every page shows the age of data that it cannot refresh, and no state with it': oldData,
   'a log marks skipped records and an offset, repeats no record, and shows none of a replaced log': logPages,
   'a write whose response is lost counts as the user’s own': lostResponses,
+  'another client’s equal write or deletion is a conflict': equalValues,
+  'the editor shows, sets and removes a TTL, and does not make an expired key permanent': ttls,
+  'only a token of the same name gets drafts back, and none after Sign out': otherUsers,
+  'Previous turns back one page after a reload, and a value shows its control characters': keyPages,
   'the second click of a double click presses no button that the first has revealed': doubleClicks,
   'a draft outlives another key, a refused token and a save, and has the chosen line endings': drafts,
 };

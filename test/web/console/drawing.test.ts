@@ -1,17 +1,20 @@
 // The geometry of the console's diagrams.
 
 import test from 'ava';
+import { placeLinkLabels } from '../../../web/console/diagram/link-labels.ts';
 import {
+  areDisjoint,
+  bodyOf,
+  boundingBox,
+  crosses,
   dotsAt,
   dotsFor,
-  dropOverlapping,
   LOSS_PROGRESS,
   layoutRing,
   leftOf,
   segmentBetween,
   serverLabel,
   serverLabelOffset,
-  type TextBlock,
   travelMs,
 } from '../../../web/console/diagram/ring.ts';
 import { assignRows, windowFor } from '../../../web/console/panels/lanes.ts';
@@ -154,21 +157,45 @@ test('windowFor: grows with the length of the history, up to two minutes', (t) =
   t.deepEqual([0, 30_001, 61_000, 9e9].map(windowFor), [30_000, 60_000, 120_000, 120_000]);
 });
 
-test('dropOverlapping: drops a label that would cover an earlier label or a server', (t) => {
-  const words = (line: string, x: number): TextBlock => ({ lines: [line], x, y: 50, anchor: 'middle' });
-  const all = [words('one', 50), words('two', 60), words('three', 200), words('four', 300)];
-  const server = { left: 280, right: 320, top: 30, bottom: 70 };
-  t.deepEqual(
-    dropOverlapping(all, [server]).map(({ lines }) => lines[0]),
-    ['one', 'three'],
-  );
+test('placeLinkLabels: beside a partition of seven servers, a delay and a loss each have a label that no other label lies on', (t) => {
+  for (const width of [332, 496, 800]) {
+    const ring = layoutRing(width, 7);
+    const { centers, radius } = ring;
+    const faults: Readonly<Record<string, string>> = { '1 3': '+10 ms', '4 6': 'loses 20 %' };
+    const faultOf = (from: number, to: number): string =>
+      faults[`${from} ${to}`] ?? (from === 0 ? 'cut' : '');
+    const links = centers.flatMap((one, from) =>
+      centers.slice(from + 1).map((other, at) => {
+        const faultKey = faultOf(from, from + 1 + at);
+        return {
+          ends: [one, other] as const,
+          faultKey,
+          isCut: faultKey === 'cut',
+          wordings: [[faultKey || '1 ms']],
+        };
+      }),
+    );
+    const bodies = centers.map((center) => bodyOf(center, radius));
+    const labels = [...placeLinkLabels(links, ring, bodies)];
+    for (const fault of ['+10 ms', 'loses 20 %', 'cut'])
+      t.true(
+        labels.some(([{ faultKey }]) => faultKey === fault),
+        `${fault} at ${width}`,
+      );
+    const boxes = labels.map(([, label]) => boundingBox(label));
+    for (const [at, [link]] of labels.entries()) {
+      t.true([...bodies, ...boxes.slice(at + 1)].every((other) => areDisjoint(boxes[at]!, other)));
+      const others = links.filter(({ faultKey }) => !['', 'cut', link.faultKey].includes(faultKey));
+      t.false(others.some(({ ends }) => crosses(ends, boxes[at]!)));
+    }
+  }
 });
 
-test('serverLabel: a label without enough room ends after a whole word', (t) => {
-  const labels = [200, 240, 280, 320, 360, 420].flatMap((height) =>
-    [0, 1, 2, 3, 4].flatMap((at) => serverLabel(layoutRing(480, 5, height), at, 'back in 20 s').lines),
+test('serverLabel: a label without enough room takes two lines or a shorter wording, and is never cut', (t) => {
+  const wordings = ['clients: loses 20\u00a0% · 18\u00a0s', 'fault'];
+  const labels = [200, 280, 360, 420].flatMap((height) =>
+    [0, 1, 2, 3, 4].map((at) => serverLabel(layoutRing(300, 5, height), at, wordings).lines),
   );
-  t.true(labels.includes('back in 20 s'));
-  t.true(labels.some((label) => label.endsWith('…')));
-  for (const label of labels) t.regex(label, /^back( in( 20)?)?…$|^back in 20 s$/);
+  t.true(labels.some(({ length }) => length === 2));
+  for (const lines of labels) t.regex(lines.join(' '), /^clients: loses 20.%( ·)? 18.s$|^fault$/);
 });

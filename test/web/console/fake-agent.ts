@@ -25,6 +25,8 @@ export interface FakeAgentOptions {
   readonly happenings?: readonly TimelineEvent[];
   readonly recording?: Recording;
   readonly history?: readonly TrendSample[];
+  /** The responses to other GET requests, by path. */
+  readonly responses?: Readonly<Record<string, unknown>>;
   /** The command that restarts the lab. */
   readonly lab?: string;
   /** Handles a mutating request. By default every request succeeds. */
@@ -71,7 +73,12 @@ export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Pr
       return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
     if (request.url?.startsWith('/api/history'))
       return void response.end(JSON.stringify({ samples: options.history ?? [] }));
-    if (request.url !== '/') return follow(response);
+    if (request.url?.startsWith('/api/events')) return follow(response);
+    const [path = ''] = request.url!.split('?');
+    if (/^\/(api|gateway)\//.test(path)) {
+      const json = options.responses?.[path];
+      return void response.writeHead(json === undefined ? 503 : 200).end(JSON.stringify(json ?? {}));
+    }
     response.writeHead(200, page.headers).end(page.body);
   });
   server.listen(0, '127.0.0.1');

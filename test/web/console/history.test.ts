@@ -60,7 +60,7 @@ test('applyEvent: ignores an event that is resent after a reconnection, but not 
 test('applyView: a fault has a beginning and, once it is gone, an end', (t) => {
   const fault = faultView({ id: 'f', expiresInMs: 15_000 });
   let history = applyView(NO_HISTORY, clusterView({ faults: [fault] }), 50_000);
-  const span = { id: 'f', text: 'n1 cut off from n2', fromMs: 50_000, expiresAtMs: 65_000 };
+  const span = { id: 'f', text: 'n1 cut off from n2', shortText: 'cut', fromMs: 50_000, expiresAtMs: 65_000 };
   t.deepEqual(history.faults, [{ ...span, toMs: null }]);
   const away = applyView(history, clusterView(), 100_000);
   t.deepEqual(away.faults, [{ ...span, toMs: 65_000 }], 'no view arrived for a while');

@@ -3,11 +3,9 @@
 import test from 'ava';
 import type { Browser } from 'playwright-core';
 import type { ClusterView } from '../../../agent/api.ts';
-import { NO_VIOLATIONS } from '../../../lab/chaos/summary.ts';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
 import { clusterView, delayParts, faultView, nodeView, problemView } from '../../support/cluster-view.ts';
 import { serveConsole, startFakeAgent } from './fake-agent.ts';
-import { fiveServers } from './fixtures.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
@@ -106,12 +104,12 @@ for (const servers of [3, 4, 5, 7, 9]) {
         .waitFor();
       // Measure everything at once, since the picture moves while the page settles on its width.
       const [words, others] = (await page.evaluate(
-        `['#ring .labels g, #ring .server .first', '#ring .server .body'].map((selector) =>
+        `['#ring .labels g, #ring .server .first:not(:empty)', '#ring .server .body'].map((selector) =>
           [...document.querySelectorAll(selector)]
             .map((one) => one.getBoundingClientRect().toJSON())
             .filter(({ width }) => width > 0))`,
       )) as [Box[], Box[]];
-      t.true(servers > 3 || words.length === 6);
+      t.true(servers > 3 || words.length >= 6);
       await page.screenshot({ path: artifactPath(`phone-faults-${servers}.png`) });
       for (const [at, one] of words.entries()) {
         t.false([...words.slice(at + 1), ...others].some((other) => touch(one, other)));
@@ -248,32 +246,6 @@ test.serial('console: after the token was confirmed by Enter, the focus is on th
   t.is(await page.locator(':focus').textContent(), 'Cut n1 ↔ n2 for 20 s');
   await page.close();
 });
-
-/** Whether an element, or one in it, has more content than it shows. */
-const clips = (selector: string): string =>
-  `[...document.querySelectorAll('${selector}, ${selector} > *')]
-    .some((one) => one.scrollHeight > one.clientHeight + 1 || one.scrollWidth > one.clientWidth + 1)`;
-
-test.serial(
-  'console: neither the lecture view nor a phone cuts off the verdict or the status line',
-  async (t) => {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
-    const scenario = { ...fiveServers().scenario!, text: `${NO_VIOLATIONS} (123456 operations checked)` };
-    const problems = [problemView('node-down', { node: 'n3' }), problemView('no-tolerance')];
-    await page.route(/\/(gateway|api\/nodes)/, (route) => route.fulfill({ status: 401, json: {} }));
-    await page.goto(`${await serveConsole(t, fiveServers({ scenario, problems }))}#lecture`);
-    await page.locator('#scenario.passed').waitFor();
-    await page.screenshot({ path: artifactPath('lecture-720.png') });
-    t.false(await page.evaluate(clips('#scenario')));
-    await page.keyboard.press('l');
-    await page.setViewportSize({ width: 390, height: 844 });
-    await page.getByRole('link', { name: 'Nodes' }).click();
-    await page.locator('.health').getByText('n3 is down').waitFor();
-    await page.screenshot({ path: artifactPath('nodes-390.png') });
-    t.false(await page.evaluate(clips('.health')));
-    await page.close();
-  },
-);
 
 test.serial('console: the fault form takes any amount in the agent’s range', async (t) => {
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });

@@ -24,14 +24,15 @@ async function changeFaults(method: 'POST' | 'DELETE', body?: FaultRequest): Pro
 
 const cutOff = (node: string) => changeFaults('POST', { kind: 'partition', node, ttlSeconds: 600 });
 
-/** Returns the function that resumes the agent. */
-function stopAgent(t: ExecutionContext, index: number): () => void {
-  const { pid } = site().lab.agents[index]!;
+/** Returns the function that resumes the process. */
+function freeze(t: ExecutionContext, pid: number): () => void {
   const resume = (): void => void process.kill(pid, 'SIGCONT');
   t.teardown(resume);
   process.kill(pid, 'SIGSTOP');
   return resume;
 }
+
+const stopAgent = (t: ExecutionContext, index: number) => freeze(t, site().lab.agents[index]!.pid);
 
 async function open(t: ExecutionContext, path = ''): Promise<Page> {
   const isWhole = ({ leader, nodes }: ClusterView) =>
@@ -117,6 +118,31 @@ test.serial(
   },
 );
 
+test.serial(
+  'the lab reports a stall that its first agent has missed, and does not blame a small delay',
+  async (t) => {
+    const { agents, servers } = site().lab;
+    await open(t);
+    const origin = agents[1]!.url;
+    const page = await visit(t, { ...site(), origin }, origin, 'laptop');
+    await changeFaults('POST', { kind: 'delay', node: 'n2', peer: 'n3', delayMs: 10, ttlSeconds: 15 });
+    const resumeAgent = stopAgent(t, 0);
+    const resumeServers = servers.slice(1).map(({ pid }) => freeze(t, pid));
+    await page
+      .locator('#scenario')
+      .getByText(/Writes are stalled, for ([89]|\d\d).s so far/)
+      .waitFor();
+    for (const resume of resumeServers) resume();
+    const stall = page
+      .locator('#event-list')
+      .getByText(/Writes stalled for ([89]|\d\d)(\.\d)?.s/)
+      .first();
+    t.regex((await stall.textContent())!, /\((?!.*delayed).*n2 not responding.*\)/);
+    await picture(page, 'frozen');
+    resumeAgent();
+  },
+);
+
 test.serial('the lab reports the stall after two servers are killed by hand', async (t) => {
   const page = await open(t);
   for (const { pid } of site().lab.servers.slice(1)) process.kill(pid, 'SIGKILL');
@@ -128,4 +154,22 @@ test.serial('the lab reports the stall after two servers are killed by hand', as
   await page.locator('#scenario').getByText('At the last fault, writes stalled for').waitFor();
   await picture(page, 'killed');
   t.pass();
+});
+
+// The repairs remain as warnings, so this test comes last.
+test.serial('a flipped bit is repaired, which the page shows without moving its buttons', async (t) => {
+  const page = await open(t);
+  await page
+    .locator('#scenario')
+    .getByText(/[1-9]\d+ operations succeeded/)
+    .waitFor();
+  for (const node of ['n2', 'n3']) {
+    await page.getByRole('button', { name: new RegExp(`^Server ${node}`) }).click();
+    await button(page, 'Flip a bit').click();
+    await page.locator('#answer').getByText(`Flipped a bit in a record on ${node}`).waitFor();
+    await page.locator('#event-list').getByText(`${node} repaired 1 record`).waitFor();
+    await page.getByRole('button', { name: new RegExp(`^Server ${node}: .*needed a repair`) }).waitFor();
+    t.true(await page.locator('#attention').isHidden());
+  }
+  await picture(page, 'flipped-bit');
 });

@@ -6,6 +6,7 @@ import { artifactPath } from '../../support/browser.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import type { Teardown } from '../../support/processes.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
+import { CLIPPED_TEXT } from './clipped-text.ts';
 import { type FakeAgent, type FakeAgentOptions, startFakeAgent } from './fake-agent.ts';
 import {
   acceptAllRequests,
@@ -74,6 +75,7 @@ async function lecture(visit: Visit): Promise<void> {
   t.true((await user.isInViewport(HEADLINE)) && (await user.isInViewport(RING)));
   t.false(await user.scrollsSideways());
   await picture('lecture');
+  t.deepEqual(await user.read(CLIPPED_TEXT), []);
   await assertReadable(visit, 'the lecture view');
 
   await user.click(server('n2'));
@@ -273,16 +275,17 @@ async function keyboard({ t, user, open, picture }: Visit): Promise<void> {
   await user.sees(['[role="status"]', `Passed: ${VERDICT}`]);
 }
 
-/** One test covers all sizes, because the page takes five seconds to report that the lab has stopped. */
+/** One test covers all sizes, because the page takes five seconds to offer the lab’s command. */
 async function endOfLab({ t, user, open, picture }: Visit): Promise<void> {
   const agent = await open({ lab: 'npm run lab -- --nodes 5' });
   agent.stop();
-  await user.sees(['.headline', 'The lab has stopped']);
+  await user.sees(['#again']);
+  await user.sees(['.headline', 'Cannot reach the agent of n1']);
   for (const device of DEVICES) {
     await user.tab.resize(SIZES[device][0], SIZES[device][1]);
     await user.reach(server('n5'));
     t.true(await user.isInViewport(['#again', 'npm run lab -- --nodes 5']), device);
-    t.deepEqual(await user.texts(['#elsewhere']), []);
+    t.deepEqual(await user.texts(['.elsewhere a']), IDS.slice(1));
   }
   await picture('stopped');
   await user.press('f');
@@ -349,7 +352,7 @@ export function testTasks(
     for (const [title, task] of Object.entries(TASKS))
       test.serial(`${device}, ${title}`, (t) => run(t, device, task));
   test.serial(
-    'all sizes, lab stopped: the page reports it, keeps its diagram, and resumes with the next lab',
+    'all sizes, lab stopped: the page says that its agent is gone, keeps its diagram and the other consoles, and resumes with the next lab',
     (t) => run(t, 'projector', endOfLab),
   );
 }

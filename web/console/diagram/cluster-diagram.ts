@@ -11,13 +11,13 @@ import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } f
 import { isStopped, serverState } from '../panels/server-state.ts';
 import { describeLastSeen, problemOfNode } from '../problems.ts';
 import { createCutLine } from './cut-line.ts';
+import { placeLinkLabels } from './link-labels.ts';
 import {
+  BOLD_LETTER_WIDTH,
   barrierOn,
+  bodyOf,
   boundingBox,
-  clampInside,
-  dropOverlapping,
   LINE_HEIGHT,
-  labelBeside,
   layoutRing,
   type Point,
   type Ring,
@@ -137,9 +137,12 @@ function isUnreachable(views: readonly LinkView[]): boolean {
   );
 }
 
-function linkClass({ faults, views, hasStoppedServer }: ServerPair): string {
-  const isCut = faults.some(({ kind, direction }) => kind === 'partition' && direction === 'both');
-  if (faults.length > 0) return isCut ? 'faulty cut' : 'faulty';
+const isFullyCut = ({ faults }: ServerPair): boolean =>
+  faults.some(({ kind, direction }) => kind === 'partition' && direction === 'both');
+
+function linkClass(pair: ServerPair): string {
+  const { faults, views, hasStoppedServer } = pair;
+  if (faults.length > 0) return isFullyCut(pair) ? 'faulty cut' : 'faulty';
   if (hasStoppedServer) return 'dead';
   return isUnreachable(views) ? 'silent' : '';
 }
@@ -194,13 +197,13 @@ interface LinkLabel extends TextBlock {
   readonly pair: ServerPair;
 }
 
-function linkLabel(pair: ServerPair, { ring, elapsedMs }: RenderContext): LinkLabel {
-  const label = linkLabelParts(pair, elapsedMs);
-  const lines = ring.width < WIDE_LAYOUT_WIDTH_MIN ? label.slice(0, 2).filter(isNonEmpty) : toTwoLines(label);
-  const { at, anchor, down } = labelBeside(...pair.ends, ring);
-  const above = (lines.length - 1) * LINE_HEIGHT;
-  const y = at.y + (down === 0 ? 4 - above / 2 : down > 0 ? 12 : -3 - above);
-  return { pair, ...clampInside({ lines, x: at.x, y, anchor }, ring) };
+/** The wordings of a link's label, the fullest first. */
+function linkWordings(pair: ServerPair, { ring, elapsedMs }: RenderContext): string[][] {
+  const parts = linkLabelParts(pair, elapsedMs);
+  const [effect, timeLeft] = parts;
+  const narrow = [[effect, timeLeft].filter(isNonEmpty), [effect]];
+  if (effect === '') return [];
+  return ring.width < WIDE_LAYOUT_WIDTH_MIN ? narrow : [toTwoLines(parts), ...narrow];
 }
 
 function updateLabel(element: SVGGElement, { pair, lines, x, y, anchor }: LinkLabel): void {
@@ -223,6 +226,8 @@ function createServer(node: NodeView, onSelect: (target: FaultTarget) => void): 
       svg('text', { class: 'role', y: 15 }),
       ' ',
       svg('text', { class: 'first' }),
+      ' ',
+      svg('text', { class: 'first' }),
     ),
     () => onSelect({ type: 'server', node: node.id }),
   );
@@ -238,32 +243,44 @@ interface ServerState {
   readonly health: string | null;
 }
 
-/** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
-function describeProblem({ health, faults }: ServerState, elapsedMs: number): string | null {
-  const [fault] = faults;
-  if (fault === undefined) return health;
-  // The label has no room for the remaining time as well.
-  if (fault.clients) return health ?? `clients: ${describeEffect(fault)}`;
+/**
+ * Describes the server's injected fault, or else its health problem, in ever shorter wordings. There are none if it has
+ * neither.
+ */
+function problemWordings({ health, faults, shownRole }: ServerState, elapsedMs: number): string[] {
+  const [fault, ...others] = faults;
+  if (fault === undefined) return health === null ? [] : [health, isStopped(shownRole) ? '' : 'problem'];
   const timeLeft = countdown(fault.expiresInMs - elapsedMs);
-  if (fault.kind === 'kill' || fault.kind === 'pause') return `back in ${timeLeft}`;
-  return `${describeEffect(fault)} · ${timeLeft}`;
+  if (fault.kind === 'kill' || fault.kind === 'pause') return [`back in ${timeLeft}`, timeLeft];
+  const more = others.length === 0 ? '' : ` +${others.length}`;
+  const effect = `${fault.clients ? 'clients: ' : ''}${describeEffect(fault)}${more}`;
+  return [`${effect} · ${timeLeft}`, `fault · ${timeLeft}`, 'fault'];
 }
 
-const labelOf = (state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock =>
-  serverLabel(ring, state.ringIndex, describeProblem(state, elapsedMs) ?? `term ${state.node.term}`);
+function labelOf(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
+  const wordings = problemWordings(state, elapsedMs);
+  return serverLabel(ring, state.ringIndex, wordings.length > 0 ? wordings : [`term ${state.node.term}`]);
+}
 
 function updateServer(element: SVGGElement, state: ServerState, context: RenderContext): void {
   const { node, at, faults, shownRole } = state;
-  const [halo, body, name, role, first] = element.children as unknown as SVGElement[];
+  const [halo, body, name, role, ...lines] = element.children as unknown as SVGElement[];
   const { radius } = context.ring;
-  const problem = describeProblem(state, context.elapsedMs);
+  const [fullest = null] = problemWordings(state, context.elapsedMs);
   const label = labelOf(state, context);
+  // The accessible name must contain the visible words.
+  const problem =
+    fullest === null || fullest.startsWith(label.lines[0]!)
+      ? fullest
+      : `${label.lines.join(' ')}: ${fullest}`;
   setAttributes(halo!, { r: radius + 5 });
   setAttributes(body!, { r: radius });
   setText(name!, shortName(node.id));
   setText(role!, shownRole);
-  setAttributes(first!, { x: label.x - at.x, y: label.y - at.y });
-  setText(first!, label.lines.join());
+  for (const [line, text] of lines.entries()) {
+    setAttributes(text, { x: label.x - at.x, y: label.y - at.y + line * LINE_HEIGHT });
+    setText(text, label.lines[line] ?? '');
+  }
   setAttributes(element, {
     transform: `translate(${at.x} ${at.y})`,
     class: `server ${isStopped(shownRole) ? 'stopped' : shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
@@ -295,26 +312,24 @@ function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): ServerPa
   }));
 }
 
-/** Selects the link labels that fit without overlapping. The lists beside the diagram show the omitted information. */
-function fittingLabels(
+function linkLabels(
   pairs: readonly ServerPair[],
   states: readonly ServerState[],
   context: RenderContext,
 ): LinkLabel[] {
-  const { radius } = context.ring;
-  const occupied = states.flatMap((state) => {
-    const { x, y } = state.at;
-    const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
-    return [body, boundingBox(labelOf(state, context))];
-  });
-  const labels = pairs.map((pair) => linkLabel(pair, context)).filter(({ lines }) => lines.length > 0);
-  // Faults take priority over measurements, and short links over long ones: their labels are outside the ring, where
-  // there is most space.
-  const faultRank = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
-  const linkLength = ({ pair: { ends } }: LinkLabel): number =>
-    Math.hypot(ends[0].x - ends[1].x, ends[0].y - ends[1].y);
-  labels.sort((a, b) => faultRank(b) - faultRank(a) || linkLength(a) - linkLength(b));
-  return dropOverlapping(labels, occupied);
+  const { ring } = context;
+  const occupied = states.flatMap((state) => [
+    bodyOf(state.at, ring.radius),
+    boundingBox(labelOf(state, context), BOLD_LETTER_WIDTH),
+  ]);
+  const links = pairs.map((pair) => ({
+    pair,
+    ends: pair.ends,
+    faultKey: pair.faults.map(({ id }) => id).join(),
+    isCut: isFullyCut(pair),
+    wordings: linkWordings(pair, context),
+  }));
+  return [...placeLinkLabels(links, ring, occupied)].map(([{ pair }, label]) => ({ pair, ...label }));
 }
 
 interface Layers {
@@ -402,7 +417,7 @@ export function createClusterDiagram(
     showLinks(pairs);
     const states = serverStates(view, ring, elapsedMs);
     showServers(states);
-    showLabels(fittingLabels(pairs, states, context));
+    showLabels(linkLabels(pairs, states, context));
     cutLine.show(ring, view.nodes, selection?.type === 'sides');
     traffic.show(ring, view, zoom);
   };

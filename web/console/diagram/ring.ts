@@ -1,8 +1,6 @@
 // The geometry of the cluster diagram: servers, links, labels and traffic dots. Lengths are in pixels; y grows
 // downwards.
 
-import { truncate } from '../format.ts';
-
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -135,10 +133,10 @@ export interface Box {
 }
 
 export const LINE_HEIGHT = 14;
-const LABEL_LETTERS = { min: 7, max: 24 };
+const LABEL_LETTERS_MAX = 26;
 /** The average width of a letter. */
 const LETTER_WIDTH = 7;
-const BOLD_LETTER_WIDTH = 7.8;
+export const BOLD_LETTER_WIDTH = 7.8;
 /** How far text may overflow the diagram horizontally. */
 const OVERFLOW_MAX = 10;
 
@@ -155,49 +153,59 @@ export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
   return { ...block, x: block.x + shiftX };
 }
 
-/** Cuts between words if it can, because a part of a word or a number misleads, and is not in the accessible name. */
-function dropWords(text: string, lengthMax: number): string {
-  const end = text.lastIndexOf(' ', lengthMax - 1);
-  return text.length > lengthMax && end > 0 ? `${text.slice(0, end)}…` : truncate(text, lengthMax);
+/** Each way to write a text in one line or in two, the most even of those first. */
+function lineBreaks(text: string): string[][] {
+  const longest = (lines: readonly string[]): number => Math.max(...lines.map(({ length }) => length));
+  const pairs = [...text.matchAll(/ (?:· )?/g)].map(({ index, 0: gap }) => [
+    text.slice(0, index),
+    text.slice(index + gap.length),
+  ]);
+  return [[text], ...pairs.sort((a, b) => longest(a) - longest(b))].filter(
+    (lines) => longest(lines) <= LABEL_LETTERS_MAX && !lines.some((line) => line.endsWith('·')),
+  );
 }
 
+export const bodyOf = ({ x, y }: Point, radius: number): Box => ({
+  left: x - radius,
+  right: x + radius,
+  top: y - radius,
+  bottom: y + radius,
+});
+
 /**
- * The label of a server, in as many letters as its neighbours leave room for. Labels beside each other share the room
- * between their servers.
+ * The label of a server: the first of `texts` that its neighbours leave room for, or else the last. A text is never cut,
+ * because a part of a sentence or a number misleads. Labels beside each other share the room between their servers.
  */
-export function serverLabel(ring: Ring, index: number, text: string): TextBlock {
+export function serverLabel(ring: Ring, index: number, texts: readonly string[]): TextBlock {
   const { centers, radius } = ring;
-  const blockOf = (at: number, line: string): TextBlock => {
+  const blockOf = (at: number, lines: readonly string[]): TextBlock => {
     const { x, y } = centers[at] as Point;
-    return clampInside({ lines: [line], x, y: y + serverLabelOffset(ring, at), anchor: 'middle' }, ring);
+    const offset = serverLabelOffset(ring, at);
+    const rise = offset < 0 ? (lines.length - 1) * LINE_HEIGHT : 0;
+    return clampInside({ lines, x, y: y + offset - rise, anchor: 'middle' }, ring);
   };
-  const fits = (line: string): boolean =>
-    centers.every(({ x, y }, at) => {
-      const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
-      const boxOf = (server: number): Box => boundingBox(blockOf(server, line), BOLD_LETTER_WIDTH);
-      return at === index || (areDisjoint(boxOf(index), body) && areDisjoint(boxOf(index), boxOf(at)));
-    });
-  let length = LABEL_LETTERS.max;
-  while (length > LABEL_LETTERS.min && !fits(dropWords(text, length))) length--;
-  return blockOf(index, dropWords(text, length));
+  const fits = (lines: readonly string[]): boolean => {
+    const boxOf = (server: number): Box => boundingBox(blockOf(server, lines), BOLD_LETTER_WIDTH);
+    const own = boxOf(index);
+    return centers.every(
+      (center, at) =>
+        at === index || (areDisjoint(own, bodyOf(center, radius)) && areDisjoint(own, boxOf(at))),
+    );
+  };
+  return blockOf(index, texts.flatMap(lineBreaks).find(fits) ?? texts.slice(-1));
 }
 
 export function areDisjoint(a: Box, b: Box): boolean {
   return a.right <= b.left || b.right <= a.left || a.bottom <= b.top || b.bottom <= a.top;
 }
 
-/** Keeps the labels that overlap neither an `occupied` box nor an earlier label. */
-export function dropOverlapping<Placed extends TextBlock>(
-  all: readonly Placed[],
-  occupied: readonly Box[],
-): Placed[] {
-  const boxes = [...occupied];
-  return all.filter((block) => {
-    const box = boundingBox(block);
-    const isFree = boxes.every((other) => areDisjoint(box, other));
-    if (isFree) boxes.push(box);
-    return isFree;
-  });
+/** Whether a line passes through a box. */
+export function crosses(line: readonly [Point, Point], box: Box): boolean {
+  const [from, to] = line;
+  const [left, right] = [Math.min(from.x, to.x), Math.max(from.x, to.x)];
+  const [top, bottom] = [Math.min(from.y, to.y), Math.max(from.y, to.y)];
+  const corners = [box.left, box.right].flatMap((x) => [box.top, box.bottom].map((y) => ({ x, y })));
+  return !areDisjoint(box, { left, right, top, bottom }) && new Set(leftOf(line, corners)).size === 2;
 }
 
 /** A datagram in flight: its progress from 0 to 1, and its opacity. */

@@ -32,8 +32,19 @@ function createFilter(onChange: () => void): () => (row: Row) => boolean {
   return () => FILTERS[select.value]!;
 }
 
-/** The lecture view has room for three rows and shows the verdict separately. */
+const LECTURE_ROWS_MAX = 3;
+
+/** The lecture view shows the verdict separately. */
 const isForLecture = ({ event: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
+
+/** The lecture view must fit the window, so it omits the older rows that would not. */
+function hideSurplusRows(box: HTMLElement): void {
+  const rows = [...box.querySelectorAll('li')];
+  // In portrait format the page scrolls anyway.
+  const isTooHigh = (): boolean => innerWidth > innerHeight && document.body.offsetHeight > innerHeight + 1;
+  for (const row of rows) row.hidden = false;
+  for (const row of rows.slice(1).reverse()) row.hidden = isTooHigh();
+}
 
 export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
@@ -70,6 +81,7 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
       </>,
       box,
     );
+    if (wasLecture) hideSurplusRows(box);
   };
   const saveScrollAnchor = (): void => {
     const { top, hidden }: Slice = visibleSlice(rows.map(rowHeight), box.scrollTop, 0);
@@ -89,11 +101,14 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
     if (isLecture() !== wasLecture) {
       box.scrollTop = 0;
       scrollAnchor = null;
+      render(null, box);
     }
     if (history.events.rows !== allRows || isLecture() !== wasLecture) {
       allRows = history.events.rows;
       wasLecture = isLecture();
-      rows = allRows.filter(wasLecture ? isForLecture : selection());
+      rows = wasLecture
+        ? allRows.filter(isForLecture).slice(0, LECTURE_ROWS_MAX)
+        : allRows.filter(selection());
       for (const key of heights.keys()) if (heights.size > 2 * allRows.length + 100) heights.delete(key);
       byId('no-events').hidden = (wasLecture ? rows : allRows).length > 0;
       const anchorIndex = rows.findIndex(({ key }) => key === scrollAnchor?.key);

@@ -22,6 +22,8 @@ const SIDES_HINT =
 
 /** The form shows a progress message if a response takes longer than this. */
 const PROGRESS_DELAY_MS = 500;
+/** A result that is not about an active fault is removed after this time, before it can be taken for a current one. */
+const RESULT_SHOWN_MS = 15_000;
 const PROGRESS_MESSAGE = 'Waiting for the agent. This can take a few seconds on a busy machine.';
 
 function targetName(target: FaultTarget): string {
@@ -99,6 +101,7 @@ export class FaultForm {
   readonly #draft = new FaultDraft();
   readonly #form = byId<HTMLFormElement>('composer');
   #message = '';
+  #messageTimer = 0;
   /** The text of the field for an amount that no chip offers. */
   #typedAmount = '';
   #needsToken = false;
@@ -179,7 +182,6 @@ export class FaultForm {
     const draft = this.#draft;
     draft.target = target;
     draft.flow = 'both';
-    this.#message = '';
     this.#setKind(draft.kinds.includes(draft.kind) && target.type !== 'sides' ? draft.kind : draft.kinds[0]!);
     this.#options.onSelect();
   }
@@ -195,8 +197,13 @@ export class FaultForm {
     draft.amount = kind.amount?.preset ?? 0;
     this.#typedAmount = '';
     draft.seconds = Math.min(draft.seconds, draft.durations.at(-1)!.value);
+    this.#onEdit();
+  }
+
+  /** The last result and the action that waits for a token were about another request. */
+  #onEdit(): void {
     this.#pendingAction = null;
-    this.#render();
+    this.#render(this.#isBusy ? this.#message : '');
   }
 
   #render(message = this.#message): void {
@@ -287,15 +294,14 @@ export class FaultForm {
       return chips('side', 'One side', servers, target.oneSide, (toggled) => {
         const oneSide = draft.ids.filter((id) => target.oneSide.includes(id) !== (id === toggled));
         draft.target = { type: 'sides', oneSide };
-        this.#render();
+        this.#onEdit();
         this.#options.onSelect();
       });
     }
     if (target.type === 'clients') {
       return chips('sender', 'Server', servers, target.node, (node) => {
         draft.target = { type: 'clients', node };
-        this.#pendingAction = null;
-        this.#render();
+        this.#onEdit();
         this.#options.onSelect();
       });
     }
@@ -314,8 +320,7 @@ export class FaultForm {
     const onInput = ({ value, valueAsNumber }: HTMLInputElement): void => {
       this.#typedAmount = value;
       this.#draft.amount = value === '' ? preset : valueAsNumber;
-      this.#pendingAction = null;
-      this.#render();
+      this.#onEdit();
     };
     return (
       <input
@@ -341,8 +346,7 @@ export class FaultForm {
     const onChange = (value: FaultDraft[Name]): void => {
       this.#draft[name] = value;
       if (name === 'amount') this.#typedAmount = '';
-      this.#pendingAction = null;
-      this.#render();
+      this.#onEdit();
     };
     return chips(name, legend, options, this.#draft[name], onChange, extra);
   }
@@ -365,6 +369,7 @@ export class FaultForm {
    */
   async attempt(action: AuthorizedAction): Promise<boolean> {
     this.#isBusy = true;
+    clearTimeout(this.#messageTimer);
     this.#form.classList.remove('refused');
     this.#render('');
     const progressTimer = setTimeout(() => this.#render(PROGRESS_MESSAGE), PROGRESS_DELAY_MS);
@@ -393,6 +398,7 @@ export class FaultForm {
       this.#options.onTokenPrompt();
       return byId('token').focus();
     }
+    if (injected === null) this.#messageTimer = setTimeout(() => this.#render(''), RESULT_SHOWN_MS);
     const substitutionNote =
       injected === null ? null : describeSubstitution(action.kind ?? injected.kind, injected.kind);
     const clientsNote = injected && describeClients(injected);

@@ -2,7 +2,7 @@
 
 import { render } from 'preact';
 import { byId, setAttributes } from '../../shared/dom.ts';
-import { shownSummary } from '../panels/headline.tsx';
+import { OtherConsoles, shownSummary } from '../panels/headline.tsx';
 import { Dated } from './dated.tsx';
 import { KeysPage } from './keys/keys.tsx';
 import { LocksPage } from './locks/locks.tsx';
@@ -17,10 +17,10 @@ import { useCell } from './state.ts';
 const TITLES = { services: 'Services', keys: 'Keys', logs: 'Logs', locks: 'Locks', nodes: 'Nodes' } as const;
 
 function Health() {
-  const { tone = '', headline = '', details = '', hasLeader } = useCell(shownSummary) ?? {};
+  const { tone = '', headline = '', details = '', hasLeader, otherConsoles } = useCell(shownSummary) ?? {};
   return (
-    <p class={`health ${tone}${hasLeader ? ' led' : ''}`} title={details}>
-      <strong>{headline}</strong> {details}
+    <p class={`health ${tone}${hasLeader ? ' led' : ''}`}>
+      <strong>{headline}</strong> {details} <OtherConsoles consoles={otherConsoles} />
     </p>
   );
 }
@@ -37,7 +37,7 @@ function Page({ page, parameters }: Route & { readonly page: keyof typeof TITLES
     return page === 'keys' ? (
       <KeysPage scope={scope} parameters={parameters} />
     ) : (
-      <LogsPage parameters={parameters} />
+      <LogsPage scope={scope} parameters={parameters} />
     );
   };
   return (

@@ -4,11 +4,13 @@
 import { type ComponentChildren, createContext } from 'preact';
 import { useContext, useId, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { formatCoarseDuration } from '../format.ts';
+import { isLeaderless } from '../problems.ts';
 import { type Freshness, type Load, type Polled, usePolling, useView } from './state.ts';
 import { Badge, Problem } from './widgets.tsx';
 
 const Report = createContext((_id: string, _freshness: Freshness | null): void => {});
 const IsOutdated = createContext(false);
+const IsLeaderless = createContext(false);
 
 export const useIsOutdated = (): boolean => useContext(IsOutdated);
 
@@ -31,8 +33,10 @@ export function usePolled<T>(id: string, intervalMs: number, load: Load<T>): Pol
 export function AgeNotice({ ageMs, error }: Freshness) {
   const { view, ageMs: viewAgeMs } = useView();
   if (ageMs === null) return <Problem text={error} />;
-  const isLeaderless = viewAgeMs === null && view?.leader === null;
-  const cause = isLeaderless ? 'The cluster has no leader.' : (error ?? 'The response is slow.');
+  const cause =
+    viewAgeMs === null && isLeaderless(view)
+      ? 'The cluster has no leader.'
+      : (error ?? 'The response is slow.');
   return (
     <p class="problem">
       {/* A screen reader announces the alert once, and not each second. */}
@@ -50,7 +54,8 @@ export function Dated({ children }: { readonly children: ComponentChildren }) {
       setReports(({ [id]: _, ...others }) => (freshness === null ? others : { ...others, [id]: freshness })),
     [],
   );
-  const sources = [useView(), ...Object.values(reports)];
+  const cluster = useView();
+  const sources = [cluster, ...Object.values(reports)];
   const ages = sources.flatMap(({ ageMs }) => ageMs ?? []);
   const error = sources.find((source) => source.error !== null)?.error ?? null;
   const isParentOutdated = useIsOutdated();
@@ -58,19 +63,29 @@ export function Dated({ children }: { readonly children: ComponentChildren }) {
   return (
     <div class={`dated${isOutdated ? ' outdated' : ''}${error === null ? '' : ' failed'}`}>
       <Report.Provider value={report}>
-        <IsOutdated.Provider value={isOutdated}>{children}</IsOutdated.Provider>
+        <IsOutdated.Provider value={isOutdated}>
+          <IsLeaderless.Provider value={isLeaderless(cluster.view)}>{children}</IsLeaderless.Provider>
+        </IsOutdated.Provider>
       </Report.Provider>
       {!isParentOutdated && <AgeNotice ageMs={ages.length === 0 ? null : Math.max(...ages)} error={error} />}
     </div>
   );
 }
 
-/** A badge that says how something is now. Outdated data cannot say that, so it then shows `otherwise`. */
+/**
+ * A badge that says how something is now. Outdated data cannot say that, so it then shows `otherwise`. So does good news
+ * without a leader, which the next refresh could not confirm.
+ */
 export function State(props: {
   readonly tone: string;
   readonly otherwise?: string;
   readonly children: ComponentChildren;
 }) {
   const { tone, otherwise = 'unknown', children } = props;
-  return useIsOutdated() ? <Badge>{otherwise}</Badge> : <Badge tone={tone}>{children}</Badge>;
+  const [isOutdated, hasNoLeader] = [useIsOutdated(), useContext(IsLeaderless)];
+  return isOutdated || (hasNoLeader && tone === 'good') ? (
+    <Badge>{otherwise}</Badge>
+  ) : (
+    <Badge tone={tone}>{children}</Badge>
+  );
 }

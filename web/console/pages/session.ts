@@ -29,6 +29,10 @@ export const isInScope = ({ prefixes }: TokenScope, name: string): boolean =>
 export const allows = (scope: TokenScope | null, right: string, name: string): boolean =>
   scope?.may.includes(right) === true && isInScope(scope, name);
 
+/** The text for an empty list. A token with prefixes sees only a part of it, and must not be told that there is `none`. */
+export const describeEmpty = ({ prefixes }: TokenScope, subject: string, none: string): string =>
+  prefixes === null ? none : `This API token sees no ${subject} under its prefixes.`;
+
 export class RequestError extends Error {
   /** 0 if there was no response. */
   readonly status: number;

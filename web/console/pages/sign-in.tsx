@@ -1,6 +1,9 @@
 // Signing in with an API token of the gateway, and the display of its rights.
 
 import { useState } from 'preact/hooks';
+import { pluralize } from '../format.ts';
+import { discardAllDrafts, unsavedDraftCount } from './keys/drafts.ts';
+import { go } from './router.ts';
 import {
   apiToken,
   findRequiredTunnel,
@@ -10,7 +13,7 @@ import {
   type TokenScope,
 } from './session.ts';
 import { useCell, usePolling } from './state.ts';
-import { Button, Card, Problem } from './widgets.tsx';
+import { Button, Card, Confirm, Problem } from './widgets.tsx';
 
 /** A revoked token signs the page out within this time. */
 const VERIFY_INTERVAL_MS = 3_000;
@@ -46,14 +49,32 @@ export function useSession(): Session {
   return { type: isSecureContext ? 'signed-out' : 'unreachable', problem: error };
 }
 
+/** Leaves nothing for the next user of this tab. The URL's fragment names keys and searches. */
+async function signOut(): Promise<void> {
+  discardAllDrafts();
+  setApiToken('');
+  go(location.pathname, { replace: true });
+}
+
 export function Account({ scope: { name, may, prefixes } }: { readonly scope: TokenScope }) {
+  const [isAsking, setAsking] = useState(false);
   return (
     <div class="account">
       <p>
         API token <strong>{name}</strong>: {may.join(', ')}
         {prefixes !== null && ` in ${prefixes.map((prefix) => `“${prefix}”`).join(', ')}`}
       </p>
-      <Button onClick={() => setApiToken('')}>Sign out</Button>
+      <Button onClick={() => (unsavedDraftCount() > 0 ? setAsking(true) : void signOut())}>Sign out</Button>
+      {isAsking && (
+        <Confirm
+          title="Sign out?"
+          action="Discard and sign out"
+          run={signOut}
+          onClose={() => setAsking(false)}
+        >
+          This discards {pluralize(unsavedDraftCount(), 'unsaved draft')}.
+        </Confirm>
+      )}
     </div>
   );
 }

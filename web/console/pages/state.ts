@@ -44,6 +44,9 @@ export const clock = new PageClock(() => performance.now());
 /** The agent's latest view, and when it arrived. */
 export const latestView = new Cell<{ readonly view: ClusterView; readonly atMs: number } | null>(null);
 
+/** The command that restarts the agent's lab; null outside a lab. */
+export const labCommand = new Cell<string | null>(null);
+
 /** Hidden tabs stop their requests, because a browser allows only six connections to the agent. */
 export const isVisible = new Cell(!document.hidden);
 document.addEventListener('visibilitychange', () => isVisible.set(!document.hidden));

@@ -1,4 +1,4 @@
-// A live table. Its rows have one height, and keep their places while the pointer is over them.
+// A live table. Its rows keep their places while the pointer is over them.
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
@@ -6,7 +6,10 @@ import { type SteadyRow, steadyRows } from './steady-rows.ts';
 
 export interface Column<Row> {
   readonly title: string;
-  /** Class names: a width, `number` to align right, and `minor` or `extra` to omit it if room is short. */
+  /**
+   * Class names: a width, `number` to align right, `minor` or `extra` to omit it if room is short, and
+   * `whole-row` to give it a line of its own in a stack.
+   */
   readonly kind?: string;
   /** `isGone`: the row no longer exists, and is shown only because the pointer is over the table. */
   readonly cell: (row: Row, isGone: boolean) => ComponentChildren;

@@ -9,7 +9,7 @@ import { Cell } from '../pages/state.ts';
 import { type Summary, summarize } from '../problems.ts';
 
 /** A running lab restarts an exited agent within this time. */
-const LAB_STOPPED_AFTER_MS = 5_000;
+const LAB_RESTART_MS = 5_000;
 
 /** The other pages repeat the headline beside their titles. */
 export const shownSummary = new Cell<Summary | null>(null);
@@ -22,23 +22,15 @@ export interface ConnectionState {
   readonly token: string;
 }
 
-function disconnectedSummary(
-  view: ClusterView,
-  elapsedMs: number,
-  { isUnreachable, restartCommand }: ConnectionState,
-): Summary {
-  const since = formatCoarseDuration(elapsedMs);
-  if (isUnreachable && restartCommand !== null && elapsedMs > LAB_STOPPED_AFTER_MS) {
-    return {
-      tone: 'bad',
-      headline: 'The lab has stopped',
-      details: `This is the state from ${since} ago. The page resumes when the lab restarts.`,
-    };
-  }
+/** The page can reach only its own agent, so it cannot tell whether the other agents, or a whole lab, have stopped too. */
+function disconnectedSummary(view: ClusterView, elapsedMs: number, { token }: ConnectionState): Summary {
   return {
     tone: 'bad',
     headline: `Cannot reach the agent of ${view.node}`,
-    details: `This is the state from ${since} ago. Reconnecting …`,
+    details: `This is the state from ${formatCoarseDuration(elapsedMs)} ago. Reconnecting …`,
+    otherConsoles: view.nodes.flatMap(({ id, agent }) =>
+      id !== view.node && agent?.startsWith('http') ? { node: id, url: consoleUrl(agent, token) } : [],
+    ),
   };
 }
 
@@ -47,45 +39,49 @@ function disconnectedSummary(
  * over a dead agent's address, and its page could read the token.
  */
 function consoleUrl(agent: string, token: string): string {
-  return new URL(agent).hostname === location.hostname ? `${agent}/#token=${token}` : agent;
+  const page = `${agent}${location.pathname}`;
+  return new URL(agent).hostname === location.hostname ? `${page}#token=${token}` : page;
+}
+
+export function OtherConsoles({ consoles = [] }: { readonly consoles: Summary['otherConsoles'] }) {
+  if (consoles.length === 0) return null;
+  return (
+    <span class="elsewhere">
+      Open the console of another node:
+      {consoles.map(({ node, url }) => (
+        <a key={node} href={url}>
+          {node}
+        </a>
+      ))}
+    </span>
+  );
 }
 
 export function drawHeadline(view: ClusterView, elapsedMs: number, connection: ConnectionState): void {
   const isStale = elapsedMs > STALE_AFTER_MS;
   const summary = isStale ? disconnectedSummary(view, elapsedMs, connection) : summarize(view, elapsedMs);
   if (JSON.stringify(summary) !== JSON.stringify(shownSummary.value)) shownSummary.set(summary);
-  const isLabDown = connection.isUnreachable && connection.restartCommand !== null;
-  const hasLabStopped = isLabDown && elapsedMs > LAB_STOPPED_AFTER_MS;
+  const mayLabHaveStopped =
+    connection.isUnreachable && connection.restartCommand !== null && elapsedMs > LAB_RESTART_MS;
   document.body.classList.toggle('stale', isStale);
   const page = document.querySelector('nav [aria-current]:not([data-page="cluster"])')?.textContent;
   document.title = [...(page ? [page] : []), summary.headline, view.cluster].join(' · ');
   setAttributes(byId('summary'), { class: `${summary.tone}${summary.hasLeader ? ' led' : ''}` });
   setText(byId('connection'), isStale ? 'Not connected' : `Live from the agent of ${view.node}`);
-  const others = view.nodes.filter(({ id, agent }) => id !== view.node && agent?.startsWith('http'));
   render(
     <>
       <p class="headline" role="status">
         {summary.headline}
       </p>
-      <p class="details" title={summary.details}>
+      <p class="details">
         <span class="level">{summary.details}</span>
-        {summary.counters && ` · ${summary.counters}`}
-        {hasLabStopped && ' To restart it, run:'}
+        {summary.counters && ` · ${summary.counters}`} <OtherConsoles consoles={summary.otherConsoles} />
       </p>
-      <code id="again" hidden={!hasLabStopped}>
-        {connection.restartCommand}
-      </code>
-      {/* When a lab stops, its other agents stop too. */}
-      <p id="elsewhere" class="details" hidden={!isStale || isLabDown || others.length === 0}>
-        Open the console of another node:
-        <span>
-          {others.map(({ id, agent }) => (
-            <a key={id} href={consoleUrl(agent!, connection.token)}>
-              {id}
-            </a>
-          ))}
-        </span>
-      </p>
+      {mayLabHaveStopped && (
+        <p class="details">
+          If you have stopped the lab, restart it with <code id="again">{connection.restartCommand}</code>
+        </p>
+      )}
     </>,
     byId('summary'),
   );

@@ -10,6 +10,7 @@ export function windowFor(historyMs: number): number {
 export interface Bar {
   readonly key: string;
   readonly text: string;
+  readonly shortText?: string;
   readonly fromMs: number;
   readonly toMs: number;
 }

@@ -26,7 +26,7 @@ const clientName = ({ client, session }: { readonly client?: string; readonly se
   client ?? `session ${session}`;
 
 const entry = (type: 'holder' | 'paused' | 'waiter' | 'more', key: string, status: string, name?: string) => (
-  <li key={key} class={type} title={name}>
+  <li key={key} class={type}>
     <b>{name}</b>
     <span>{status}</span>
   </li>
@@ -105,7 +105,7 @@ function LockQueue({ lock, frame, hasButton, staleHolder, onPause }: QueueProps)
   };
   return (
     <li class={hasButton ? 'pausable' : undefined}>
-      <strong title={lock.name}>{lock.name}</strong>
+      <strong>{lock.name}</strong>
       <button type="button" hidden={!hasButton} aria-disabled={isDisabled} onClick={pause}>
         {isPaused ? 'Holder paused' : isRequested ? 'Pausing …' : 'Pause the holder'}
       </button>

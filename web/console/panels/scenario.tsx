@@ -31,7 +31,7 @@ export function drawScenario(frame: Frame): void {
   render(
     <>
       <strong class={scenario.name === LAB_SCENARIO_NAME ? 'lab' : undefined}>{scenario.name}</strong>
-      <span title={message}>{message}</span>
+      <span>{message}</span>
       <span class={line.isOngoing ? 'standstill stalled' : 'standstill'}>{line.text}</span>
       <small>{`${formatCount(ok)} operations succeeded, ${formatCount(refused)} refused, ${formatCount(unknown)} unknown`}</small>
     </>,

@@ -14,8 +14,7 @@ const GUTTER = 72;
 
 const ROW_HEIGHT = 24;
 const ROWS_MAX = 8;
-/** A bar shows its label only if this many characters fit. */
-const LABEL_CHARACTERS_MIN = 6;
+/** A generous average, because a bar shows a text only if all of it fits. */
 const LETTER_WIDTH = 8;
 const BAR_PADDING = 12;
 
@@ -46,10 +45,11 @@ function Lane({ title, name, bars, nowMs, shownMs }: LaneProps) {
             width: toPercent(right - left),
             top: `${row * ROW_HEIGHT}px`,
           };
-          const labelWidthMin = Math.min(bar.text.length, LABEL_CHARACTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
+          const fits = (text = ''): boolean =>
+            text.length * LETTER_WIDTH + BAR_PADDING <= (right - left) * width;
           return (
-            <li key={bar.key} title={bar.text} style={style}>
-              {(right - left) * width >= labelWidthMin && bar.text}
+            <li key={bar.key} title={bar.text} aria-label={bar.text} style={style}>
+              {[bar.text, bar.shortText].find(fits)}
             </li>
           );
         })}

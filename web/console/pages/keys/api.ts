@@ -1,5 +1,6 @@
 // The gateway's routes for keys.
 
+import { bytesToHex, randomBytes } from '@noble/hashes/utils.js';
 import { gateway, hasStatus, RequestError, readGateway } from '../session.ts';
 
 export interface KeySummary {
@@ -75,49 +76,87 @@ export async function readKey(
   };
 }
 
-/** Revision 0 means that the key must not exist. */
-const condition = (revision: number): Record<string, string> =>
-  revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` };
+/** A compare-and-swap of one key. */
+export interface KeyChange {
+  readonly key: string;
+  /** Null deletes the key. */
+  readonly value: string | null;
+  /** The revision that the key must have. 0 means that it must not exist. */
+  readonly revision: number;
+  /** A new TTL, or null to remove it. Without this field, the key keeps its TTL. */
+  readonly ttlMs?: number | null | undefined;
+  /** The key's owner, which it keeps. */
+  readonly owner?: KeySummary['owner'];
+}
 
-/** `value` is null to delete the key. A key that exists keeps its TTL and its owner. */
-function send(key: string, value: string | null, revision: number): Promise<Response> {
-  const headers = condition(revision);
+function send({ key, value, revision, ttlMs, owner }: KeyChange, idempotencyKey: string): Promise<Response> {
+  const headers = {
+    'idempotency-key': idempotencyKey,
+    ...(revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` }),
+  };
   if (value === null) return gateway(pathOf(key), {}, { method: 'DELETE', headers });
-  return gateway(pathOf(key), revision === 0 ? {} : { 'keep-lifetime': 'true' }, {
-    method: 'PUT',
-    body: value,
-    headers,
-  });
+  const put = (query: Readonly<Record<string, string>>, fence = {}): Promise<Response> =>
+    gateway(pathOf(key), query, { method: 'PUT', body: value, headers: { ...headers, ...fence } });
+  if (ttlMs !== null) return put({ 'keep-lifetime': 'true', ...(ttlMs && { ttl: `${ttlMs}ms` }) });
+  // A PUT that removes the TTL also removes the owner, unless it binds the key again.
+  return owner ? put({ bound: 'true' }, { 'bramble-token': `${owner.lock}:${owner.token}` }) : put({});
 }
 
 const CHECK_TIMEOUT_MS = 5_000;
 
-export type WriteOutcome =
-  | { readonly type: 'written'; readonly revision: number }
-  /** `current` is null if the key does not exist. */
-  | { readonly type: 'conflict'; readonly current: KeyEntry | null };
+export interface Conflict {
+  readonly type: 'conflict';
+  /** Null if the key does not exist. */
+  readonly current: KeyEntry | null;
+  /** Whether an earlier attempt of the same writer may have caused the conflict. */
+  readonly mayBeOwn: boolean;
+}
+
+const isRefused = (error: unknown): boolean => hasStatus(error, 404, 412);
+const isUnconfirmed = (error: unknown): boolean => error instanceof RequestError && error.mayHaveHappened;
 
 /**
- * Sets or deletes a key with compare-and-swap. A lost response or a failed comparison does not show who changed the key,
- * so this then reads it. `ownValues` are those of the user's earlier attempts, which may have taken effect.
+ * Sends the attempts of one edit or deletion. Only the servers can tell a retry from another client's equal write, so
+ * an unconfirmed change is repeated with its idempotency key, and every other change gets a new one.
  */
-export async function writeKey(
-  key: string,
-  value: string | null,
-  revision: number,
-  ownValues: readonly string[] = [],
-): Promise<WriteOutcome> {
-  try {
-    return { type: 'written', revision: (await (await send(key, value, revision)).json()).revision };
-  } catch (error) {
-    const isRefused = hasStatus(error, 404, 412);
-    if (!isRefused && error instanceof RequestError && !error.mayHaveHappened) throw error;
-    const current = await readKey(key, AbortSignal.timeout(CHECK_TIMEOUT_MS)).catch(() => {
+export class KeyWriter {
+  #unconfirmed: { readonly change: string; readonly idempotencyKey: string } | null = null;
+
+  async write(
+    change: KeyChange,
+  ): Promise<{ readonly type: 'written'; readonly revision: number } | Conflict> {
+    try {
+      const revision = await this.#attempt(change).catch((error: unknown) => {
+        if (!isUnconfirmed(error)) throw error;
+        // If the retry is refused without reaching the servers, the first attempt remains in doubt.
+        return this.#attempt(change).catch((next: unknown) => Promise.reject(isRefused(next) ? next : error));
+      });
+      this.#unconfirmed = null;
+      return { type: 'written', revision };
+    } catch (error) {
+      if (!isRefused(error)) throw error;
+      const current = await readKey(change.key, AbortSignal.timeout(CHECK_TIMEOUT_MS)).catch(() =>
+        Promise.reject(error),
+      );
+      return { type: 'conflict', current, mayBeOwn: this.#unconfirmed !== null };
+    }
+  }
+
+  async #attempt(change: KeyChange): Promise<number> {
+    const text = JSON.stringify(change);
+    const attempt =
+      this.#unconfirmed?.change === text
+        ? this.#unconfirmed
+        : { change: text, idempotencyKey: bytesToHex(randomBytes(16)) };
+    try {
+      const response = await send(change, attempt.idempotencyKey);
+      const { revision } = await response.json().catch(() => {
+        throw new RequestError(0, 'The response was cut off.', undefined, true);
+      });
+      return revision;
+    } catch (error) {
+      if (isUnconfirmed(error)) this.#unconfirmed = attempt;
       throw error;
-    });
-    if ((current?.value ?? null) === value) return { type: 'written', revision: current?.revision ?? 0 };
-    if (!isRefused) throw error;
-    if (current !== null && ownValues.includes(current.value)) return writeKey(key, value, current.revision);
-    return { type: 'conflict', current };
+    }
   }
 }

@@ -1,7 +1,7 @@
 // Shows the changes under a prefix as they are committed.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { formatCount, truncate } from '../../format.ts';
+import { formatCount, truncate, withControlPictures } from '../../format.ts';
 import { State } from '../dated.tsx';
 import { gateway, linesOf, readGateway } from '../session.ts';
 import { isVisible, sleep, useCell } from '../state.ts';
@@ -94,7 +94,7 @@ export function Changes({ prefix }: { readonly prefix: string }) {
             {value === null ? (
               <Badge tone="bad">deleted</Badge>
             ) : (
-              <span class="literal soft">{truncate(value, 100)}</span>
+              <span class="literal soft preview">{withControlPictures(truncate(value, 100))}</span>
             )}
             <small>{formatCount(revision)}</small>
           </li>

@@ -4,21 +4,31 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { formatBytes, formatCount, formatSpan } from '../../format.ts';
 import { usePolled } from '../dated.tsx';
 import { currentRoute, go, linkTo } from '../router.ts';
-import { allows, isInScope, type TokenScope } from '../session.ts';
+import { allows, type TokenScope } from '../session.ts';
 import { useCell } from '../state.ts';
 import { Button, Card, Confirm, Detail, Facts, Spaced } from '../widgets.tsx';
-import { type KeyEntry, readKey, writeKey } from './api.ts';
-import { changeDraft, drafts, lineEndingOf, NEW_KEY, newDraft, setDraft } from './drafts.ts';
-import { Editor, Value } from './editor.tsx';
+import { type KeyEntry, KeyWriter, readKey } from './api.ts';
+import { draftsOf, lineEndingOf, NEW_KEY, newDraft } from './drafts.ts';
+import { describeConflict, Editor, Value } from './editor.tsx';
 
 const POLL_INTERVAL_MS = 1_000;
 
-export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly onChange: () => void }) {
+/** A token that may not save a draft does not see it either. */
+const mayEdit = (scope: TokenScope, id: string): boolean =>
+  id === NEW_KEY ? scope.may.includes('write') : allows(scope, 'write', id);
+
+interface PanelProps {
+  readonly scope: TokenScope;
+  readonly onChange: () => void;
+}
+
+export function NewKey({ prefix, scope, onChange }: PanelProps & { readonly prefix: string }) {
+  const drafts = draftsOf(scope);
   const draft = useCell(drafts).get(NEW_KEY);
   useLayoutEffect(() => {
-    if (draft === undefined) setDraft(NEW_KEY, newDraft(prefix, { value: '', revision: 0 }));
+    if (draft === undefined) drafts.put(NEW_KEY, newDraft(prefix, { value: '', revision: 0 }));
   }, []);
-  if (draft === undefined) return null;
+  if (draft === undefined || !mayEdit(scope, NEW_KEY)) return null;
   const onEnd = (isSaved: boolean): void => {
     onChange();
     // During the save, the user may have gone elsewhere, or typed the name of the next key.
@@ -35,11 +45,9 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
         autocapitalize="off"
         spellcheck={false}
         value={draft.key}
-        onInput={(event) =>
-          changeDraft(NEW_KEY, { key: event.currentTarget.value, isChanged: true, unconfirmed: [] })
-        }
+        onInput={(event) => drafts.change(NEW_KEY, { key: event.currentTarget.value, isChanged: true })}
       />
-      <Editor id={NEW_KEY} draft={draft} onEnd={onEnd} />
+      <Editor drafts={drafts} id={NEW_KEY} draft={draft} onEnd={onEnd} />
     </Detail>
   );
 }
@@ -48,8 +56,8 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
 export function OtherDrafts(props: { readonly scope: TokenScope; readonly parameters: URLSearchParams }) {
   const { scope, parameters } = props;
   const open = parameters.has('new') ? NEW_KEY : parameters.get('key');
-  const ids = [...useCell(drafts)].flatMap(([id, { isChanged }]) =>
-    isChanged && id !== open && (id === NEW_KEY || isInScope(scope, id)) ? [id] : [],
+  const ids = [...useCell(draftsOf(scope))].flatMap(([id, { isChanged }]) =>
+    isChanged && id !== open && mayEdit(scope, id) ? [id] : [],
   );
   if (ids.length === 0) return null;
   return (
@@ -76,15 +84,29 @@ const factsOf = ({ revision, bytes, owner, ttlMs, value }: KeyEntry) => ({
   ...(/[\r\n]/.test(value) && { 'Line endings': lineEndingOf(value) }),
 });
 
-export function KeyDetail({
-  name,
-  scope,
-  onChange,
-}: {
-  readonly name: string;
-  readonly scope: TokenScope;
-  readonly onChange: () => void;
-}) {
+function DeleteDialog(props: { readonly entry: KeyEntry; onDeleted(): void; onClose(): void }) {
+  const { entry, onDeleted, onClose } = props;
+  const [writer] = useState(() => new KeyWriter());
+  const remove = async (): Promise<void> => {
+    const outcome = await writer.write({ key: entry.key, value: null, revision: entry.revision });
+    if (outcome.type === 'written') return onDeleted();
+    if (outcome.mayBeOwn && outcome.current === null)
+      throw new Error('This key no longer exists. Your earlier attempt may have deleted it.');
+    throw new Error(`Not deleted: ${describeConflict(outcome, entry)}`);
+  };
+  return (
+    <Confirm title="Delete this key?" action="Delete" run={remove} onClose={onClose}>
+      This deletes{' '}
+      <span class="literal">
+        <Spaced text={entry.key} />
+      </span>{' '}
+      if it is still at revision {formatCount(entry.revision)}. It cannot be undone.
+    </Confirm>
+  );
+}
+
+export function KeyDetail({ name, scope, onChange }: PanelProps & { readonly name: string }) {
+  const drafts = draftsOf(scope);
   // A save discards the entry, so that the next edit cannot begin with the revision before it.
   const [saves, setSaves] = useState(0);
   const { value: entry } = usePolled<KeyEntry | null>(
@@ -93,8 +115,9 @@ export function KeyDetail({
     (signal, previous) => readKey(name, signal, previous),
   );
   const draft = useCell(drafts).get(name);
+  const isEditing = draft !== undefined && mayEdit(scope, name);
   const [deleting, setDeleting] = useState<KeyEntry | null>(null);
-  const isDisabled = !entry || !allows(scope, 'write', name);
+  const isDisabled = !entry || !mayEdit(scope, name);
   const closeUrl = linkTo({ key: null });
   const onEnd = (isSaved: boolean): void => {
     if (isSaved) setSaves((count) => count + 1);
@@ -102,40 +125,29 @@ export function KeyDetail({
     const isOpen = currentRoute.value.parameters.get('key') === name;
     if (isOpen && !(isSaved && drafts.value.has(name))) document.getElementById('detail-title')?.focus();
   };
-  const remove = async (): Promise<void> => {
-    const { type } = await writeKey(name, null, deleting!.revision);
-    if (type === 'conflict') throw new Error('Not deleted: another client has changed this key.');
+  const onDeleted = (): void => {
     go(closeUrl);
     onChange();
   };
   return (
     <Detail title={name} closeUrl={closeUrl}>
-      {draft === undefined || !isInScope(scope, name) ? (
-        <>
-          <div class="actions">
-            <Button isDisabled={isDisabled} onClick={() => setDraft(name, newDraft(name, entry!))}>
-              Edit
-            </Button>
-            <Button kind="danger" isDisabled={isDisabled} onClick={() => setDeleting(entry!)}>
-              Delete
-            </Button>
-          </div>
-          {entry && <Facts facts={factsOf(entry)} />}
-          {entry && <Value text={entry.value} />}
-          {entry === null && <p class="empty">This key does not exist.</p>}
-        </>
-      ) : (
-        <Editor id={name} draft={draft} onEnd={onEnd} />
+      {!isEditing && (
+        <div class="actions">
+          <Button isDisabled={isDisabled} onClick={() => drafts.put(name, newDraft(name, entry!))}>
+            Edit
+          </Button>
+          <Button kind="danger" isDisabled={isDisabled} onClick={() => setDeleting(entry!)}>
+            Delete
+          </Button>
+        </div>
       )}
-      {deleting !== null && (
-        <Confirm title="Delete this key?" action="Delete" run={remove} onClose={() => setDeleting(null)}>
-          This deletes{' '}
-          <span class="literal">
-            <Spaced text={name} />
-          </span>{' '}
-          if it is still at revision {formatCount(deleting.revision)}. It cannot be undone.
-        </Confirm>
-      )}
+      {!isEditing && entry && <Facts facts={factsOf(entry)} />}
+      {!isEditing && entry && <Value text={entry.value} />}
+      {isEditing && <Editor drafts={drafts} id={name} draft={draft} stored={entry} onEnd={onEnd} />}
+      {/* Below the editor, they do not move its controls when the key expires. */}
+      {isEditing && entry && <Facts facts={factsOf(entry)} />}
+      {entry === null && <p class="empty">This key does not exist.</p>}
+      {deleting && <DeleteDialog entry={deleting} onDeleted={onDeleted} onClose={() => setDeleting(null)} />}
     </Detail>
   );
 }

@@ -1,7 +1,6 @@
 // The Keys page: browses keys by prefix and folder, and searches names and values.
 
-import { useState } from 'preact/hooks';
-import { formatBytes, formatCount, formatSpan } from '../../format.ts';
+import { formatBytes, formatCount, formatSpan, withControlPictures } from '../../format.ts';
 import { usePolled } from '../dated.tsx';
 import { go, linkTo } from '../router.ts';
 import { isInScope, type TokenScope } from '../session.ts';
@@ -31,14 +30,17 @@ const columns = (directory: string): Column<Row>[] => [
     cell: (row) => (
       <a
         class={isFolder(row) ? 'literal folder' : 'literal'}
-        title={row.key}
         href={isFolder(row) ? folderLink(row.key) : linkTo({ key: row.key, new: null })}
       >
         <Spaced text={row.key.slice(directory.length) || row.key} />
       </a>
     ),
   },
-  { title: 'Value', cell: ({ preview }) => <span class="literal soft">{preview}</span> },
+  {
+    title: 'Value',
+    kind: 'preview',
+    cell: ({ preview = '' }) => <span class="literal soft">{withControlPictures(preview)}</span>,
+  },
   { title: 'Owner', kind: 'medium extra', cell: ({ owner }) => owner?.lock },
   { title: 'TTL', kind: 'small number extra', cell: ({ ttlMs }) => ttlMs !== undefined && formatSpan(ttlMs) },
   {
@@ -48,7 +50,7 @@ const columns = (directory: string): Column<Row>[] => [
   },
   {
     title: 'Revision',
-    kind: 'small number',
+    kind: 'small number extra',
     cell: ({ revision }) => revision !== undefined && formatCount(revision),
   },
 ];
@@ -67,22 +69,25 @@ function Breadcrumbs({ directory }: { readonly directory: string }) {
   );
 }
 
-/** The gateway pages forwards only, so this remembers the page before each cursor. */
-function CursorPager({ after, next }: { readonly after: string; readonly next: string | null }) {
-  const [previousCursors] = useState(new Map<string, string>());
-  const forward = (): void => {
-    previousCursors.set(next!, after);
-    go(linkTo({ after: next }));
-  };
+/** No key contains it. */
+const CURSOR_SEPARATOR = '\n';
+
+/** The gateway pages forwards only, so the URL keeps the cursors of all pages up to this one. */
+function CursorPager({
+  cursors,
+  next,
+}: {
+  readonly cursors: readonly string[];
+  readonly next: string | null;
+}) {
+  const show = (trail: readonly string[]): void =>
+    go(linkTo({ after: trail.join(CURSOR_SEPARATOR) || null }));
   return (
     <div class="pager">
-      <Button
-        isDisabled={after === ''}
-        onClick={() => go(linkTo({ after: previousCursors.get(after) || null }))}
-      >
+      <Button isDisabled={cursors.length === 0} onClick={() => show(cursors.slice(0, -1))}>
         Previous
       </Button>
-      <Button isDisabled={next === null} onClick={forward}>
+      <Button isDisabled={next === null} onClick={() => show([...cursors, next!])}>
         Next
       </Button>
     </div>
@@ -98,7 +103,8 @@ export function KeysPage({
 }) {
   const { prefixes } = scope;
   const prefix = parameters.get('prefix') ?? (prefixes?.length === 1 ? prefixes[0]! : '');
-  const query = { prefix, contains: parameters.get('search') ?? '', after: parameters.get('after') ?? '' };
+  const cursors = parameters.get('after')?.split(CURSOR_SEPARATOR) ?? [];
+  const query = { prefix, contains: parameters.get('search') ?? '', after: cursors.at(-1) ?? '' };
   const selected = parameters.get('key');
   const isAllowed = isInScope(scope, prefix);
   const id = JSON.stringify([query, prefixes]);
@@ -129,7 +135,7 @@ export function KeysPage({
         </div>
         <div class="toolbar">
           <Breadcrumbs directory={directory} />
-          <CursorPager after={query.after} next={page.value?.next ?? null} />
+          <CursorPager cursors={cursors} next={page.value?.next ?? null} />
         </div>
         <Table
           key={id}
@@ -142,7 +148,7 @@ export function KeysPage({
         />
       </section>
       <div class="column">
-        {parameters.has('new') && <NewKey prefix={prefix} onChange={page.refresh} />}
+        {parameters.has('new') && <NewKey prefix={prefix} scope={scope} onChange={page.refresh} />}
         {selected !== null && (
           <KeyDetail key={selected} name={selected} scope={scope} onChange={page.refresh} />
         )}

@@ -1,8 +1,9 @@
 // The leaders of clients' elections, and the last runs of periodic jobs.
 
-import { formatCount, formatSpan } from '../../format.ts';
+import { formatCount, formatSpan, withControlPictures } from '../../format.ts';
 import { State } from '../dated.tsx';
 import { type Election, type Job, useRecipes } from '../recipes.ts';
+import { describeEmpty, type TokenScope } from '../session.ts';
 import { type Column, Table } from '../table.tsx';
 import { Badge, Card } from '../widgets.tsx';
 
@@ -19,19 +20,12 @@ const timeFormat = new Intl.DateTimeFormat(undefined, {
 
 const ELECTION_COLUMNS: Column<Election>[] = [
   { title: 'Election', cell: ({ name }) => <span class="literal">{name}</span> },
-  { title: 'Leader', cell: ({ value }) => <span class="literal">{value}</span> },
+  { title: 'Leader', cell: ({ value }) => <span class="literal">{withControlPictures(value ?? '')}</span> },
   { title: 'Token', kind: 'small number', cell: ({ token }) => formatCount(token) },
 ];
 
 const JOB_COLUMNS: Column<Job>[] = [
-  {
-    title: 'Job',
-    cell: ({ name }) => (
-      <span class="literal" title={name}>
-        {name}
-      </span>
-    ),
-  },
+  { title: 'Job', cell: ({ name }) => <span class="literal">{name}</span> },
   {
     title: 'Every',
     kind: 'small',
@@ -63,7 +57,7 @@ const JOB_COLUMNS: Column<Job>[] = [
 const OmittedNote = ({ length = 0 }: { readonly length: number | undefined }) =>
   length > ROWS_MAX ? <p class="note">And {formatCount(length - ROWS_MAX)} more.</p> : null;
 
-export function ElectionsAndJobs() {
+export function ElectionsAndJobs({ scope }: { readonly scope: TokenScope }) {
   const { value } = useRecipes();
   const jobs = value?.jobs.toSorted((a, b) => Number(b.overdue) - Number(a.overdue));
   return (
@@ -75,7 +69,7 @@ export function ElectionsAndJobs() {
           rows={jobs?.slice(0, ROWS_MAX)}
           keyOf={({ name }) => name}
           stacks
-          empty="No periodic job has run."
+          empty={describeEmpty(scope, 'periodic jobs', 'No periodic job has run.')}
         />
         <OmittedNote length={jobs?.length} />
       </Card>
@@ -85,7 +79,8 @@ export function ElectionsAndJobs() {
           columns={ELECTION_COLUMNS}
           rows={value?.elections.slice(0, ROWS_MAX)}
           keyOf={({ name }) => name}
-          empty="No client election has a leader."
+          stacks
+          empty={describeEmpty(scope, 'elections', 'No client election has a leader.')}
         />
         <OmittedNote length={value?.elections.length} />
       </Card>

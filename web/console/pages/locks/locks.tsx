@@ -37,8 +37,9 @@ function describeQueue({ waiters, queue: [next] }: ListedLock): string {
 const LOCK_COLUMNS: Column<ListedLock>[] = [
   {
     title: 'Lock',
+    kind: 'whole-row',
     cell: ({ name }) => (
-      <a class="literal" title={name} href={linkTo({ lock: name })}>
+      <a class="literal" href={linkTo({ lock: name })}>
         {name}
       </a>
     ),
@@ -161,6 +162,7 @@ export function LocksPage({
             rows={value?.locks}
             keyOf={({ name }) => name}
             selected={selected}
+            stacks
             empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'}
           />
         </section>
@@ -174,7 +176,7 @@ export function LocksPage({
         <SignIn session={session} subject="The values of elections and the runs of periodic jobs" />
       ) : (
         <Dated>
-          <ElectionsAndJobs />
+          <ElectionsAndJobs scope={scope} />
         </Dated>
       )}
       {releasing !== null && (

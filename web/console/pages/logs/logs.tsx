@@ -4,7 +4,7 @@ import { formatBytes, formatCount, formatSpan } from '../../format.ts';
 import { State, usePolled } from '../dated.tsx';
 import { type Consumer, useRecipes } from '../recipes.ts';
 import { go, linkTo } from '../router.ts';
-import { readGateway } from '../session.ts';
+import { describeEmpty, readGateway, type TokenScope } from '../session.ts';
 import type { Polled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
 import { Detail, Facts, Filter, Pager, wholeNumber } from '../widgets.tsx';
@@ -31,7 +31,7 @@ const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<L
     title: 'Log',
     kind: 'wide',
     cell: ({ log }) => (
-      <a class="literal" title={log} href={linkTo({ log, ...NO_POSITION })}>
+      <a class="literal" href={linkTo({ log, ...NO_POSITION })}>
         {log}
       </a>
     ),
@@ -64,6 +64,7 @@ const factsOf = (log: Log) => ({
 const ORDERS = { size: 'Largest first', lag: 'Most lag first', name: 'By name' } as const;
 
 interface ViewProps {
+  readonly scope: TokenScope;
   readonly logs: Polled<readonly Log[]>;
   /** By log. Undefined while loading. */
   readonly consumers: ReadonlyMap<string, readonly Consumer[]> | undefined;
@@ -100,7 +101,7 @@ function OneLog({ logs, consumers, parameters }: ViewProps) {
   );
 }
 
-function LogList({ logs, consumers, parameters }: ViewProps) {
+function LogList({ scope, logs, consumers, parameters }: ViewProps) {
   const search = parameters.get('search') ?? '';
   const skip = wholeNumber(parameters.get('skip'));
   const order = parameters.get('order') ?? 'size';
@@ -140,7 +141,11 @@ function LogList({ logs, consumers, parameters }: ViewProps) {
         rows={matchingLogs?.slice(skip, skip + PAGE_ROWS)}
         keyOf={({ log }) => log}
         empty={
-          isFolded ? 'No log has records.' : search === '' ? 'There are no logs.' : 'No log has such a name.'
+          isFolded
+            ? describeEmpty(scope, 'log with records', 'No log has records.')
+            : search === ''
+              ? describeEmpty(scope, 'logs', 'There are no logs.')
+              : describeEmpty(scope, 'such log', 'No log has such a name.')
         }
       />
       {canFold && (
@@ -154,7 +159,7 @@ function LogList({ logs, consumers, parameters }: ViewProps) {
   );
 }
 
-export function LogsPage({ parameters }: { readonly parameters: URLSearchParams }) {
+export function LogsPage({ scope, parameters }: Pick<ViewProps, 'scope' | 'parameters'>) {
   const logs = usePolled('logs', POLL_INTERVAL_MS, (signal) =>
     readGateway<readonly Log[]>('logs', {}, signal),
   );
@@ -166,6 +171,7 @@ export function LogsPage({ parameters }: { readonly parameters: URLSearchParams 
   return (
     <View
       key={parameters.get('log')}
+      scope={scope}
       logs={logs}
       consumers={recipes.value && consumers}
       parameters={parameters}

@@ -1,7 +1,7 @@
 // Pages through a log's records, or follows its tail. It reads one page at a time, whatever the size of the log.
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { formatBytes, formatCount, pluralize } from '../../format.ts';
+import { formatBytes, formatCount, pluralize, withControlPictures } from '../../format.ts';
 import { State, usePolled } from '../dated.tsx';
 import { go, linkTo } from '../router.ts';
 import { Badge, Button, Card, wholeNumber } from '../widgets.tsx';
@@ -35,9 +35,6 @@ export interface RecordText {
 /** Control characters that do not occur in a program's text output. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: bell, backspace, form feed and ESC are such output
 const CONTROL = /[^\P{Cc}\t\n\r\x07\x08\f\x1b]/u;
-/** Replaces those characters with their Unicode pictures, so that a colour code reads `␛[31m`. */
-const withPictures = (text: string): string =>
-  text.replace(/[^\P{Cc}\t\n\r]/gu, (control) => String.fromCharCode(0x2400 + control.charCodeAt(0)));
 
 /**
  * Formats a record as text, or as a hex dump if it is binary.
@@ -49,7 +46,7 @@ function recordText({ data, encoding }: LogRecord, lengthMax: number): RecordTex
   const utf8 = new TextEncoder().encode(binary === null ? data : '');
   if (binary === null && !CONTROL.test(data))
     return {
-      text: withPictures(data.slice(0, lengthMax).replace(/\n$/, '')),
+      text: withControlPictures(data.slice(0, lengthMax).replace(/\r?\n$/, '')),
       isBinary: false,
       bytes: utf8.length,
       isTruncated: data.length > lengthMax,

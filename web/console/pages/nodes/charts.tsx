@@ -1,7 +1,7 @@
 // Charts of the last 15 minutes, from the agent's own history.
 
 import type { TrendSample } from '../../../../agent/console-api.ts';
-import { formatCount, formatDuration, formatSpan } from '../../format.ts';
+import { formatCoarseDuration, formatCount, formatDuration, formatSpan } from '../../format.ts';
 import { leaderPeriods } from '../../history.ts';
 import { LineChart, type Point } from '../../panels/plot.tsx';
 import { useIsOutdated, usePolled } from '../dated.tsx';
@@ -45,20 +45,23 @@ function Leaders({
     nowMs,
   );
   const isOutdated = useIsOutdated();
+  const seenMs = nowMs - (samples[0]?.clockMs ?? nowMs);
   const width = (ms: number): string => `${ms / (seconds * 10)}%`;
   return (
     <Card
       title="Leader changes"
       actions={
         <span class="soft">
-          {Math.max(0, periods.length - 1)} in {seconds / 60} min
+          {seenMs > 0 &&
+            !isOutdated &&
+            `${Math.max(0, periods.length - 1)} in ${formatCoarseDuration(seenMs)}`}
         </span>
       }
     >
       <ul class="track leaders" aria-hidden="true">
         {periods.map(({ leader, fromMs, toMs }) => (
           <li key={fromMs} title={leader} style={{ right: width(nowMs - toMs), width: width(toMs - fromMs) }}>
-            {toMs - fromMs > seconds * 90 && leader}
+            {toMs - fromMs > seconds * 45 * leader.length && leader}
           </li>
         ))}
       </ul>
@@ -103,7 +106,7 @@ export function Charts() {
       />
       <Chart
         title="Mean latency, ms"
-        now={requestMs === null ? 'no requests' : formatDuration(requestMs)}
+        now={samples.length === 0 ? '' : requestMs === null ? 'no requests' : formatDuration(requestMs)}
         points={pointsOf('requestMs')}
         seconds={seconds}
       />

@@ -47,13 +47,10 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
   return [
     {
       title: 'Node',
-      kind: 'address',
       cell: ({ id, address }) => (
         <>
-          <strong title={id}>{id}</strong>
-          <small class="soft" title={address}>
-            {address}
-          </small>
+          <strong>{id}</strong>
+          <small class="soft">{address}</small>
         </>
       ),
     },
@@ -63,7 +60,6 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     },
     {
       title: 'Health',
-      kind: 'medium health-cell',
       cell: (node) => {
         const { tone = '', text = UNKNOWN } = healthOf(view, node) ?? {};
         return (
@@ -74,7 +70,7 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
         );
       },
     },
-    { title: 'Version', kind: 'tiny', cell: vital(({ version }) => version) },
+    { title: 'Version', cell: vital(({ version }) => version) },
     { title: 'Uptime', kind: 'number', cell: liveVital(({ uptimeMs }) => formatSpan(uptimeMs)) },
     {
       title: 'Lag, entries',
@@ -87,17 +83,17 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     },
     {
       title: 'Disk used',
-      kind: 'tiny number',
+      kind: 'number',
       cell: vital(({ stateBytes }) => formatBytes(stateBytes + (details?.recordBytes ?? 0))),
     },
     {
       title: 'Disk free',
-      kind: 'tiny number',
+      kind: 'number',
       cell: vital(({ freeBytes }) => (freeBytes === null ? null : formatBytes(freeBytes))),
     },
     {
       title: 'fsync',
-      kind: 'tiny number',
+      kind: 'number',
       cell: liveVital(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))),
     },
     {
@@ -105,7 +101,7 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
       kind: 'number',
       cell: vital(({ celsius }) => (celsius === null ? null : withUnit(Math.round(celsius), '°C'))),
     },
-    { title: 'Throttling', kind: 'medium', cell: throttling },
+    { title: 'Throttling', cell: throttling },
   ];
 }
 
@@ -179,7 +175,7 @@ export function NodesPage() {
   const referenceVitals = value?.vitals[view.leader ?? view.node] ?? value?.vitals[view.node];
   return (
     <>
-      <section aria-label="Node list">
+      <section class="node-table" aria-label="Node list">
         <Table
           label="Nodes"
           columns={columns({ ...view, nodes }, value)}

@@ -6,14 +6,14 @@ import type { Symptom } from '../../../../problems/history.ts';
 import { type Code, PROBLEMS } from '../../../../problems/table.ts';
 import { problemRows } from '../../problems.ts';
 import { currentRoute } from '../router.ts';
-import { useCell, useView } from '../state.ts';
+import { labCommand, useCell, useView } from '../state.ts';
 import { Card } from '../widgets.tsx';
 import { ProblemList } from './problem-list.tsx';
 
 const SHOWN_MAX = 3;
 
 /**
- * The headline and the diagram show these, and any injected fault causes some. A card that came and went with them would
+ * The headline and the diagram show these, and any injected fault causes some, as does a flipped bit. A card that came and went with them would
  * move the page's buttons.
  */
 const DRAWN: readonly (Symptom | Code)[] = [
@@ -25,6 +25,7 @@ const DRAWN: readonly (Symptom | Code)[] = [
 const isDrawn = ({ faults }: ClusterView, { code, place }: Problem): boolean =>
   DRAWN.includes(code) ||
   DRAWN.includes(PROBLEMS[code].history) ||
+  (code === 'disk-repaired' && labCommand.value !== null) ||
   faults.some(({ node, hand }) => hand === 'disk' && node === place.node);
 
 export function Attention() {

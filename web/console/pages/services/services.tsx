@@ -9,9 +9,9 @@ import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/
 import { listed } from '../../../../service-manager/status/row.ts';
 import { describeDetails, type ServiceRow, serviceRows } from '../../../../service-manager/status/rows.ts';
 import { formatCoarseDuration, formatSpan } from '../../format.ts';
-import { problemRows, TONES } from '../../problems.ts';
+import { isLeaderless, problemRows, TONES } from '../../problems.ts';
 import { AgeNotice, State, useIsOutdated, usePolled } from '../dated.tsx';
-import { apiToken, readAgent, readGateway } from '../session.ts';
+import { apiToken, describeEmpty, readAgent, readGateway } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
 import { useCell, usePolling, useView } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
@@ -93,14 +93,20 @@ function useRows(session: Session) {
   const gateway = usePolling(`${isSignedIn} ${useCell(apiToken)}`, POLL_INTERVAL_MS, async (signal) =>
     isSignedIn ? readGateway<Private>('services', {}, signal) : null,
   );
-  const isLeaderless = useView().view?.leader === null;
+  const hasNoLeader = isLeaderless(useView().view);
   const { value: recipes = null, ageMs, error } = gateway;
   const rows = useMemo(() => {
     if (agent === undefined) return undefined;
     const rowsWith = (known: Private | null): ServiceRow[] => {
       // The agent's entries come last and so win, because only they have an age.
       const locks = agent.locks && [...(known?.locks ?? []), ...agent.locks];
-      return serviceRows({ nodes: agent.nodes, locks, recipes: known, isLeaderless, formatSpan });
+      return serviceRows({
+        nodes: agent.nodes,
+        locks,
+        recipes: known,
+        isLeaderless: hasNoLeader,
+        formatSpan,
+      });
     };
     if (ageMs === null) return rowsWith(recipes);
     const last = rowsWith(recipes);
@@ -110,7 +116,7 @@ function useRows(session: Session) {
     const currentKeys = new Set(current.map(keyOf));
     const others = last.filter((row) => !currentKeys.has(keyOf(row)));
     return [...current, ...others.map((row) => outdatedRow(row, ageMs))];
-  }, [agent, recipes, ageMs, isLeaderless]);
+  }, [agent, recipes, ageMs, hasNoLeader]);
   const isLoading =
     session.type === 'checking' || (isSignedIn && gateway.value === undefined && error === null);
   return {
@@ -118,6 +124,11 @@ function useRows(session: Session) {
     isComplete: error === null && ageMs === null && agent?.locks !== null,
     gateway,
   };
+}
+
+function emptyTitle(session: Session): string {
+  if (session.type !== 'signed-in') return 'No virtual address or failover unit yet';
+  return describeEmpty(session.scope, 'services', 'No services yet');
 }
 
 export function ServicesPage({
@@ -141,10 +152,7 @@ export function ServicesPage({
     <>
       <Problems />
       {rows?.length === 0 && isComplete && !isOutdated ? (
-        <FirstSteps
-          title={isSignedIn ? 'No services yet' : 'No virtual address or failover unit yet'}
-          page={parameters.get('manual')}
-        />
+        <FirstSteps title={emptyTitle(session)} page={parameters.get('manual')} />
       ) : (
         <section aria-label="Service list" class="services">
           <div class="toolbar">
