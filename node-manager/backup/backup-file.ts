@@ -34,6 +34,8 @@ import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { BACKUP_MAGIC as MAGIC, readOrigin, supersedes } from './backup-origin.ts';
 
 const CHUNK_BYTES = 1_048_576;
+/** A backup starts a sync after this many bytes, so that the disk works while the next records arrive. */
+const SYNC_AFTER_BYTES = 8 * CHUNK_BYTES;
 const BLOCK_OVERHEAD_BYTES = 8;
 /** Large enough for a state machine in which every table (keys, locks, sessions and so on) is at its size limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
@@ -78,6 +80,32 @@ async function moveAside(path: string, draft: string): Promise<string | null> {
   }
 }
 
+/** Syncs a file while it is written. A writer that outruns the disk waits, so that little unsynced data piles up. */
+class BackgroundSyncs {
+  readonly #file: FileHandle;
+  #unsyncedBytes = 0;
+  /** The kernel reports a failed write only once, so every sync must be awaited. */
+  #pending = Promise.resolve();
+
+  constructor(file: FileHandle) {
+    this.#file = file;
+  }
+
+  async wrote(sizeBytes: number): Promise<void> {
+    this.#unsyncedBytes += sizeBytes;
+    if (this.#unsyncedBytes < SYNC_AFTER_BYTES) return;
+    await this.#pending;
+    this.#unsyncedBytes = 0;
+    this.#pending = this.#file.datasync();
+    this.#pending.catch(() => {});
+  }
+
+  async finish(): Promise<void> {
+    await this.#pending;
+    await this.#file.sync();
+  }
+}
+
 /**
  * Writes a backup to `path`. `writeBlocks` gets two functions: `block` writes one block, and `restart` discards all blocks
  * written so far. Resolves to the new name of a backup that was moved aside from `path`, or null.
@@ -112,9 +140,11 @@ export async function writeBackup(
   try {
     // Windows cannot truncate a file that is open for appending, so each write states its position.
     let position = 0;
+    const syncs = new BackgroundSyncs(file);
     const append = async (bytes: Uint8Array): Promise<void> => {
       await writeAll(file.fd, bytes, position);
       position += bytes.length;
+      await syncs.wrote(bytes.length);
     };
     await append(MAGIC);
     // Batch small blocks, because one write per record would dominate the run time.
@@ -140,7 +170,7 @@ export async function writeBackup(
     await writeBlocks(block, restart);
     await block(new Uint8Array());
     await flush();
-    await file.sync();
+    await syncs.finish();
     const aside = ownsTemporaryName(file) ? await moveAside(path, temporary) : null;
     if (!ownsTemporaryName(file)) {
       const problem = 'another backup to this file has started';

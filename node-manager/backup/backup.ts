@@ -1,5 +1,6 @@
 /** Implements `bramble backup`. */
 
+import { discard } from '../../core/base/bytes.ts';
 import type { Reason } from '../../core/base/codes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { RefusedError } from '../../core/base/errors.ts';
@@ -187,6 +188,7 @@ export async function copyLogs(
 }
 
 type ReadPage = (log: LogInfo, from: number) => Promise<readonly TimedRecord[]>;
+/** The bytes are valid only until the promise settles. */
 type WriteBlock = (bytes: Uint8Array, timeMs?: number) => Promise<void>;
 
 async function copyLog(read: ReadPage, log: LogInfo, writeBlock: WriteBlock): Promise<number> {
@@ -204,6 +206,8 @@ async function copyLog(read: ReadPage, log: LogInfo, writeBlock: WriteBlock): Pr
       chainChecksum = crc32c(data, chainChecksum);
       await writeBlock(data, timeMs);
     }
+    // The records of a page share one buffer.
+    for (const { data } of records) discard(data);
   }
   if (start === 0 && chainChecksum !== log.chain) throw logReplacedError(name);
   return count - start;

@@ -1,7 +1,9 @@
 // The backup file format, tested without a server.
 
 import { lstatSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import test from 'ava';
 import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
 import { BackupReader, writeBackup } from '#node-manager/backup/backup-file.ts';
@@ -86,6 +88,20 @@ test('writeBackup: batches small blocks into few writes, and a restart discards 
   for (let index = 0; index < 10_000; index++)
     if (Buffer.from(await reader.block()).toString() !== `${index}`) t.fail(`record ${index}`);
   t.is((await reader.block()).length, 0);
+});
+
+test.serial('writeBackup: syncs while it writes, and fails if only such a sync has failed', async (t) => {
+  const folder = temporaryFolder(t);
+  await using handle = await open(import.meta.filename);
+  const failure = Object.assign(new Error('EIO: i/o error, fdatasync'), { syscall: 'fdatasync' });
+  const datasync = mock.method(Object.getPrototypeOf(handle), 'datasync', () => Promise.reject(failure));
+  t.teardown(() => datasync.mock.restore());
+  const written = writeBackup(join(folder, 'copy'), async (block) => {
+    await block(new Uint8Array(9 * 1_048_576));
+    t.is(datasync.mock.callCount(), 1);
+  });
+  await t.throwsAsync(written, { name: 'CommandError', message: /Cannot write .*EIO/ });
+  t.deepEqual(readdirSync(folder), []);
 });
 
 test('BackupReader: reads the largest record, and refuses a larger length before it reads the bytes', async (t) => {
