@@ -11,7 +11,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError } from '../../base/errors.ts';
-import { KV_CHANGES_KEPT, LONG_POLL_MS_DEFAULT } from '../../base/limits.ts';
+import { KV_CHANGES_KEPT } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { awaitGapCallback, awaitNotification } from '../callbacks.ts';
@@ -21,6 +21,7 @@ import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import { FORMER_CLUSTER, parseKeyCursor, withCursor } from './kv-cursor.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
+import type { Changes, SharedPolls } from './shared-polls.ts';
 
 /**
  * How many of the latest changes to search for deletions: three quarters of those that a server retains, because it may
@@ -36,6 +37,7 @@ export interface WatchedChange extends KvChange {
 
 export class KeyWatch {
   readonly #reader: Reader;
+  readonly #polls: SharedPolls;
   readonly #prefix: string;
   readonly #errorContext: RequestContext;
   readonly #signal: AbortSignal;
@@ -52,8 +54,14 @@ export class KeyWatch {
   /** With `latest`: the entries that were yielded before the watch reached them. */
   readonly #ahead = new Map<string, KvEntry>();
 
-  constructor(reader: Reader, prefix: string, options: WatchOptions & { readonly signal: AbortSignal }) {
+  constructor(
+    reader: Reader,
+    polls: SharedPolls,
+    prefix: string,
+    options: WatchOptions & { readonly signal: AbortSignal },
+  ) {
     this.#reader = reader;
+    this.#polls = polls;
     this.#prefix = prefix;
     this.#errorContext = { action: `Cannot watch "${prefix}"` };
     this.#signal = options.signal;
@@ -84,7 +92,7 @@ export class KeyWatch {
       yield* this.#untilAborted([...deletions, ...entries], clusterEpoch);
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
-    let waitMs = options.since === undefined ? LONG_POLL_MS_DEFAULT : 0;
+    let mayWait = options.since === undefined;
     let isInOutage = false;
     for (let mustRelist = false; ;) {
       if (clusterEpoch !== this.#reader.clusterEpoch) {
@@ -106,8 +114,8 @@ export class KeyWatch {
           // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
         }
-        const response = await this.#changesSince(this.#since, waitMs);
-        waitMs = LONG_POLL_MS_DEFAULT;
+        const response = await this.#changesSince(this.#since, mayWait);
+        mayWait = true;
         isInOutage = false;
         // These are the changes of a different cluster, so the gap comes first.
         if (clusterEpoch !== this.#reader.clusterEpoch) continue;
@@ -158,8 +166,9 @@ export class KeyWatch {
     this.#ahead.clear();
   }
 
-  #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
-    const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
+  #changesSince(since: number, mayWait: boolean): Promise<Changes> {
+    if (mayWait) return this.#polls.wait(this.#errorContext, this.#prefix, since, this.#signal);
+    const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs: 0 } as const;
     return this.#reader.read(this.#errorContext, body, this.#signal);
   }
 

@@ -31,6 +31,7 @@ import {
   type ScannedKey,
   scanPages,
 } from './listing.ts';
+import { SharedPolls } from './shared-polls.ts';
 import { expandWrite, performTransaction } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
@@ -49,11 +50,13 @@ function checkListing(prefix: string, options: SnapshotOptions): void {
 export class KeyValues {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
+  readonly #polls: SharedPolls;
   readonly #startup: Startup;
 
   constructor(sessions: Sessions, reader: Reader, startup: Startup) {
     this.#sessions = sessions;
     this.#reader = reader;
+    this.#polls = new SharedPolls(reader);
     this.#startup = startup;
   }
 
@@ -258,7 +261,7 @@ export class KeyValues {
     const { keys, onOutage } = options;
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
       throw new UsageError(`${action}: keys is not iterable`);
-    const watch = new KeyWatch(this.#reader, prefix, { ...options, signal });
+    const watch = new KeyWatch(this.#reader, this.#polls, prefix, { ...options, signal });
     const changes = watch.changes(options, this.#startup);
     const readCurrent = async (key: string): Promise<KvEntry | null> => {
       const read = () => this.#reader.read({ action, key }, { type: 'kv-get', key, stale: false }, signal);
