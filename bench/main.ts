@@ -19,7 +19,7 @@ import { buildBinary } from './systems.ts';
 import { comparisonTable } from './table.ts';
 
 const USAGE = `Usage: npm run bench                      the headline workloads, in about three minutes
-       npm run bench -- --comparison      the manual's whole table, in about 50 minutes
+       npm run bench -- --comparison      the manual's whole table, in about an hour
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
        npm run bench -- --merge FILE      store the rows of a partial run, marked as a run of their own, and then --report
@@ -29,7 +29,7 @@ const USAGE = `Usage: npm run bench                      the headline workloads,
   --only TEXT,…   measure only the rows whose id contains a TEXT
   --seconds N     the duration of a round; default 2, or 1 for the headline workloads alone
   --rounds N      default 5, or 3 for the headline workloads alone
-  --minutes N     start no row after N minutes; default 60
+  --minutes N     start no row after N minutes; default 70
   --json FILE     write the results to FILE
   --no-etcd       measure only bramble
   --no-nats       measure only bramble and etcd
@@ -109,7 +109,7 @@ const defaults = small
     : { seconds: 1, rounds: 3 };
 const seconds = positive('seconds', defaults.seconds);
 const rounds = Math.ceil(positive('rounds', defaults.rounds));
-const secondsMax = 60 * positive('minutes', 60);
+const secondsMax = 60 * positive('minutes', 70);
 const [loadAverage = 0] = loadavg();
 
 /** The namespaces have no route to Go's modules, so everything is built before they are entered, and found built there. */

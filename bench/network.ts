@@ -57,7 +57,36 @@ function runScript(input: string): void {
   execFileSync('sh', ['-e'], { input, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } });
 }
 
-/** Limits each server's link on the bridge to 1 Gbit/s in each direction, like a Raspberry Pi's port, until `work` ends. */
+/**
+ * Makes the links plain, or restores them. On a plain link, every system's data crosses the bridge in single packets,
+ * which only their receiver merges (GRO). The bridge's own interface cannot do that, so the clients move to a veth.
+ */
+function setPlainLinks(isPlain: boolean): void {
+  const [offload, gro] = isPlain ? ['off', 'on'] : ['on', 'off'];
+  const features = `tso ${offload} tx-udp-segmentation ${offload} tx-gso-list ${offload}`;
+  const servers = HOSTS.map(
+    (_, index) => `ethtool -K n${index} ${features}
+      ip netns exec n${index} ethtool -K eth0 ${features} gro ${gro}
+      ip -n n${index} neighbour flush all`,
+  );
+  const clients = isPlain
+    ? `ip link add clients mtu ${BRIDGE_MTU} type veth peer name clients-port mtu ${BRIDGE_MTU}
+      ethtool -K clients ${features} gro on
+      ethtool -K clients-port ${features}
+      ip link set clients-port master lan up
+      ip link set clients up
+      ip link set lan arp off
+      ip address delete ${CLIENTS_HOST}/24 dev lan
+      ip address add ${CLIENTS_HOST}/24 dev clients`
+    : `ip link delete clients
+      ip link set lan arp on
+      ip address add ${CLIENTS_HOST}/24 dev lan`;
+  runScript([clients, ...servers].join('\n'));
+}
+
+/**
+ * Gives each server a plain link of 1 Gbit/s in each direction, like a Raspberry Pi's port, until `work` ends.
+ */
 export async function withGigabitLinks(work: () => Promise<void>): Promise<void> {
   const change = (verb: string, qdisc = ''): void =>
     runScript(
@@ -66,13 +95,18 @@ export async function withGigabitLinks(work: () => Promise<void>): Promise<void>
           tc -n n${index} qdisc ${verb} dev eth0 root ${qdisc}`,
       ).join('\n'),
     );
+  setPlainLinks(true);
   change('add', GIGABIT_QDISC);
-  await work().finally(() => change('delete'));
+  await work().finally(() => {
+    change('delete');
+    setPlainLinks(false);
+  });
 }
 
 /** Returns the reason why `withGigabitLinks` cannot work on this network, or null. */
 export function gigabitUnavailableReason(network: Network): string | null {
   if (network !== BRIDGE) return 'limiting the links needs the bridge';
+  if (firstOutputLine(programPath('ethtool'), '--version') === null) return 'plain links need ethtool';
   const qdisc = `qdisc add dev lo root ${GIGABIT_QDISC}`.split(' ');
   return firstOutputLine('unshare', '--net', programPath('tc'), ...qdisc) === null
     ? 'tc or its tbf qdisc is missing'

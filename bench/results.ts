@@ -34,6 +34,8 @@ export type Metric =
   | 'leaderPercent'
   | 'followerPercent'
   | 'nodePercent'
+  /** The same for all servers together. */
+  | 'serversPercent'
   | 'residentMebibytes'
   /** Resident memory that is not backed by a file. */
   | 'privateMebibytes'

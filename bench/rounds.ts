@@ -2,7 +2,7 @@
 
 import type { Cluster } from './cluster.ts';
 import { drain, sync } from './disks.ts';
-import { datagramsSent, readUsage, type Usage } from './processes.ts';
+import { datagramsSent, readUsage, threadNanoseconds, type Usage } from './processes.ts';
 import type { Sample } from './results.ts';
 import { slowestSyncMs } from './syncs.ts';
 import type { Workload } from './workloads.ts';
@@ -22,6 +22,21 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
 /** Measures from each client's second operation on. The cluster must be new. */
 export function measureColdRound(cluster: Cluster, workload: Workload, seconds: number): Promise<Sample> {
   return measure(cluster, workload, { seconds, warmUpSeconds: 0 });
+}
+
+/** Measures a light load after it has run for `settleSeconds`. Its CPU time is too short for the kernel's ticks. */
+export async function measureTrickleRound(
+  cluster: Cluster,
+  workload: Workload,
+  { seconds, settleSeconds }: Record<'seconds' | 'settleSeconds', number>,
+): Promise<Sample> {
+  const readings: { readonly cpuMs: number; readonly at: number }[] = [];
+  const onBoundary = (): void =>
+    void readings.push({ cpuMs: sum(cluster.members.map(threadNanoseconds)) / 1e6, at: performance.now() });
+  const { operations, p50Ms } = await cluster.runRound(workload, seconds, onBoundary, settleSeconds);
+  const [before, after] = readings;
+  if (operations === 0 || !before || !after) throw new Error(`no operation completed within ${seconds} s`);
+  return { p50Ms, serversPercent: (100 * (after.cpuMs - before.cpuMs)) / (after.at - before.at) };
 }
 
 /**

@@ -38,6 +38,8 @@ export interface RowOptions {
   readonly rounds?: number;
   /** If true, each round has new clusters. */
   readonly isCold?: boolean;
+  /** If true, the systems run each round at the same time. A light load then continues without a pause. */
+  readonly isConcurrent?: boolean;
 }
 
 export class Run {
@@ -88,27 +90,28 @@ export class Run {
     row: RowOptions,
     measure: (cluster: Cluster) => Promise<Sample | Sample[]> | Sample,
   ): Promise<void> {
-    const { id, title, systems, rounds = 1, isCold = false } = row;
+    const { id, title, systems, rounds = 1, isCold = false, isConcurrent = false } = row;
     if (!this.#shouldMeasure(id, title)) return;
     const entries = systems
       .filter((system) => this.options.systems.includes(system))
       .map((system) => ({ system, samples: [] as Sample[], errors: [] as string[] }));
     const before = { otherCpuSeconds: otherCpuSeconds(), at: performance.now() };
-    for (let round = 0; round < rounds; round++) {
-      for (const { system, samples, errors } of entries) {
-        while (errors.length < (this.#hasTime() ? 2 : 1)) {
-          try {
-            if (isCold) await this.#stopCluster(system);
-            const cluster = await this.#cluster(system);
-            samples.push(...[await measure(cluster)].flat());
-            this.#recordCipher(cluster);
-            break;
-          } catch (error) {
-            errors.push(`${system}: ${(error as Error).message}`);
-            await this.#stopCluster(system);
-          }
+    const measureOnce = async ({ system, samples, errors }: (typeof entries)[number]): Promise<void> => {
+      while (errors.length < (this.#hasTime() ? 2 : 1)) {
+        try {
+          if (isCold) await this.#stopCluster(system);
+          const cluster = await this.#cluster(system);
+          samples.push(...[await measure(cluster)].flat());
+          return this.#recordCipher(cluster);
+        } catch (error) {
+          errors.push(`${system}: ${(error as Error).message}`);
+          await this.#stopCluster(system);
         }
       }
+    };
+    for (let round = 0; round < rounds; round++) {
+      if (isConcurrent) await Promise.all(entries.map(measureOnce));
+      else for (const entry of entries) await measureOnce(entry);
     }
     const series = entries.map(({ system, samples }) => ({ system, samples }));
     // CPU time has a resolution of 10 ms, so a shorter row counts as a second.

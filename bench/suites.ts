@@ -19,7 +19,7 @@ import {
   whileHolding,
 } from './probes.ts';
 import { median, type Sample, type SystemName } from './results.ts';
-import { measureColdRound, measureDiskRound, measureRound } from './rounds.ts';
+import { measureColdRound, measureDiskRound, measureRound, measureTrickleRound } from './rounds.ts';
 import type { Run } from './run.ts';
 import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
@@ -44,6 +44,7 @@ import {
   SLOW_DISK_WORKLOADS,
   SLOW_SYNC_MS,
   SMALL_SCAN,
+  TRICKLES,
   WATCHED_PUT,
   WEAR_WORKLOADS,
   workload,
@@ -58,6 +59,8 @@ const WITH_NATS: readonly SystemName[] = ['bramble', 'NATS'];
 const BRAMBLE: readonly SystemName[] = ['bramble'];
 /** After this time without requests, bramble has slowed its heartbeats. */
 const IDLE_MS = IDLE_AFTER_MS + 1_500;
+/** How long a light load runs before it is measured, so that V8's work after a start does not count. */
+const TRICKLE_SETTLE_SECONDS = 120;
 
 async function compareWorkloads(
   run: Run,
@@ -140,9 +143,23 @@ async function homeRows(run: Run): Promise<void> {
   await run.compare({ ...PACED_APPENDS, systems: WITHOUT_TLS, rounds, isCold: true }, (cluster) =>
     measureColdRound(cluster, PACED_APPENDS.workload, 2 * seconds),
   );
+  await trickleRows(run);
   await diskRows(run, [CARD_APPENDS], { disk: { bytesPerSecond: CARD_BYTES_PER_SECOND }, seconds });
   // The bytes per operation vary much less than a rate.
   await diskRows(run, WEAR_WORKLOADS, { disk: {}, seconds: seconds / 2 });
+}
+
+async function trickleRows(run: Run): Promise<void> {
+  const { rounds, seconds } = run.results;
+  await run.resetClusters();
+  for (const { id, title, workload: each } of TRICKLES) {
+    const settled = new Set<Cluster>();
+    await run.compare({ id, title, systems: WITHOUT_TLS, rounds, isConcurrent: true }, (cluster) => {
+      const settleSeconds = settled.has(cluster) || run.options.small ? 0 : TRICKLE_SETTLE_SECONDS;
+      settled.add(cluster);
+      return measureTrickleRound(cluster, each, { seconds: Math.max(3, 5 * seconds), settleSeconds });
+    });
+  }
 }
 
 async function diskRows(

@@ -30,6 +30,7 @@ import {
   SHARED_WORKLOADS,
   SLOW_DISK_WORKLOADS,
   SMALL_SCAN,
+  TRICKLES,
   WATCHED_PUT,
 } from './workloads.ts';
 
@@ -52,6 +53,10 @@ const LINES: readonly Line[] = [
   [COLD_APPENDS.id, 'perSecond', RATE_UNITS.append],
   [LONE_APPENDS.id, 'perSecond', RATE_UNITS.append],
   [PACED_APPENDS.id, 'p50Ms', 'ms', ': median latency'],
+  ...TRICKLES.flatMap(({ id }): Line[] => [
+    [id, 'p50Ms', 'ms', ': median latency'],
+    [id, 'serversPercent', '% of a core', ': CPU of all three servers'],
+  ]),
   [CARD_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [GIGABIT_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_APPENDS.id, 'megabytesPerSecond', 'MB/s'],

@@ -87,7 +87,7 @@ export const LARGE_SCAN = named('scan-64k', 'read a log of 64 KiB records', 'sca
 });
 
 function atGigabit({ id, title, workload }: NamedWorkload): NamedWorkload {
-  return { id: `${id}-gigabit`, title: `${title}, links of 1 Gbit/s`, workload };
+  return { id: `${id}-gigabit`, title: `${title}, plain links of 1 Gbit/s`, workload };
 }
 
 export const GIGABIT_APPENDS = atGigabit(LARGE_APPENDS);
@@ -101,6 +101,12 @@ export const LONE_APPENDS = named('append-4k', 'append 4 KiB, 1 client', 'append
 export const PACED_APPENDS = named('append-paced', 'append 100 B, ten per second, new cluster', 'append', 1, {
   pauseMs: 100,
 });
+
+/** The same kind of load, and a single sensor's, once the cluster has had it for minutes. */
+export const TRICKLES: readonly NamedWorkload[] = [
+  named('trickle-one', 'append 100 B, one per second, after minutes', 'append', 1, { pauseMs: 1_000 }),
+  named('trickle-ten', 'append 100 B, ten per second, after minutes', 'append', 1, { pauseMs: 100 }),
+];
 
 /** The bandwidth of an SD card. */
 export const CARD_BYTES_PER_SECOND = 25e6;
