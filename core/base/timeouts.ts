@@ -318,11 +318,11 @@ export const RESPONSE_STALL_MS = 1_500;
 export const LONG_POLL_RESEND_MS = 1_000;
 /** The duration of a client's long poll. It is well below LONG_POLL_MS_MAX and the session timeout. */
 export const LONG_POLL_MS_DEFAULT = 10_000;
+/** A client's watch joins an equal long poll of another one that has begun within this time. */
+export const LONG_POLL_SHARED_MS = 100;
 /** After the first response to a status or ping, the client waits this long for the other servers. */
 export const STATUS_GRACE_MS = 1_000;
 /** The timeout of the request that closes a session. */
-/** A client's watch joins an equal long poll of another one that has begun within this time. */
-export const LONG_POLL_SHARED_MS = 100;
 export const CLOSE_TIMEOUT_MS = 2_000;
 /** A client fetches the member list after this time. Shorter-lived commands skip the request. */
 export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
