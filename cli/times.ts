@@ -4,7 +4,8 @@ import { localTime as timeInZone } from '../core/base/time-zones.ts';
 import { machineTimeZone } from '../core/node/time-zone.ts';
 import { parseLongDuration } from '../host/parsing/durations.ts';
 
-export const TIME_EXAMPLES = '"20 minutes ago", 14:05, yesterday, 2027-01-31 or "2027-01-31 14:05:30"';
+export const TIME_EXAMPLES =
+  '7d, -1h, "20 minutes ago", 14:05, yesterday, 2027-01-31 or "2027-01-31 14:05:30"';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -35,7 +36,7 @@ export function zoneOf(timeZone: string): Zone {
 }
 
 let machineZone: Zone | undefined;
-const ownZone: Zone = (timeMs) => (machineZone ??= zoneOf(machineTimeZone()))(timeMs);
+export const ownZone: Zone = (timeMs) => (machineZone ??= zoneOf(machineTimeZone()))(timeMs);
 
 export function localTime(timeMs: number, zone = ownZone): string {
   return new Date(timeMs + zone(timeMs)).toJSON()?.slice(0, 19).replace('T', ' ') ?? 'unknown';
@@ -48,14 +49,19 @@ export function localTimestamp(time: Date, zone = ownZone): string {
   return new Date(time.getTime() + offsetMs).toISOString().replace('Z', offset);
 }
 
-/** When a zone's clocks show `localMs`: the first time if they show it twice, and after the change if they skip it. */
-function fromLocal(localMs: number, zone: Zone): number {
+/** When a zone's clocks show `localMs`, in ascending order: twice if they are set back, and never if they skip it. */
+export function occurrences(localMs: number, zone: Zone): number[] {
   const [before, after] = [localMs - zone(localMs - DAY_MS), localMs - zone(localMs + DAY_MS)];
-  return [before, after].find((timeMs) => timeMs + zone(timeMs) === localMs) ?? before;
+  return before === after ? [before] : [before, after].filter((timeMs) => timeMs + zone(timeMs) === localMs);
+}
+
+/** The first occurrence of a time, or the one after the change if the clocks skip it. */
+function fromLocal(localMs: number, zone: Zone): number {
+  return occurrences(localMs, zone)[0] ?? localMs - zone(localMs - DAY_MS);
 }
 
 function parseAge(text: string): number | null {
-  const numeric = text.replace(/^an? /, '1').replace(/^(\d+) ?weeks?/, (_, weeks) => `${7 * weeks}d`);
+  const numeric = text.replace(/^an? /, '1').replace(/^(\d+) ?w(?:eeks?)?/, (_, weeks) => `${7 * weeks}d`);
   const short = UNITS.reduce((rest, [word, unit]) => rest.replace(word, unit), numeric);
   return parseLongDuration(short.replace(/ ?([smhd]) ?/g, '$1'));
 }
@@ -74,8 +80,9 @@ function parseWords(
   localZone: Zone,
 ): number | TimeOfDay | null {
   const words = text.trim().toLowerCase().replace(/\s+/g, ' ');
-  if (words.endsWith(' ago')) {
-    const ageMs = parseAge(words.slice(0, -' ago'.length));
+  const age = /^(.*) ago$/.exec(words) ?? /^-?(\d[\d.]* ?[a-z][^:]*)$/.exec(words);
+  if (age !== null) {
+    const ageMs = parseAge(age[1] as string);
     return ageMs === null ? null : nowMs - ageMs;
   }
   const [, day, minute, second = '00', fraction, offset] =

@@ -50,6 +50,7 @@ export type {
   AppendAllOptions,
   AppendAllResult,
   AppendedBatch,
+  NewRecord,
   RecordSource,
   RecordsInDoubt,
 } from './client/bulk/types.ts';
@@ -64,6 +65,7 @@ export type { Lease, Leases } from './client/lock/leases.ts';
 export type { LockHandle } from './client/lock/lock.ts';
 export type { ReleaseOptions } from './client/lock/lock-handle.ts';
 export type {
+  AppendOptions,
   CreateLogOptions,
   FenceOptions,
   HolderOptions,
@@ -83,6 +85,7 @@ export type {
   SnapshotOptions,
   StatusOptions,
   TailOptions,
+  TimeOptions,
   Write,
   WriteOptions,
 } from './client/options/types.ts';

@@ -12,6 +12,7 @@ import { withoutUnsetFields } from '../../host/io/unset-fields.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { FENCE_HELP, readFence, withFence } from '../fence.ts';
+import { parseJsonTime } from '../transfer/dates.ts';
 import { WRITE_FLAGS } from './kv-writes.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
@@ -57,7 +58,7 @@ function parseWrite(line: string): Write {
   for (const name of ['bound', 'keepLifetime'])
     if (name in write && typeof Reflect.get(write, name) !== 'boolean')
       throw new Error(`"${name}" must be true or false`);
-  return write as Write;
+  return ('time' in write ? { ...write, time: parseJsonTime(write.time) } : write) as Write;
 }
 
 const PLACEHOLDERS: Readonly<Record<Field, string>> = {
@@ -69,13 +70,14 @@ const PLACEHOLDERS: Readonly<Record<Field, string>> = {
   bound: 'true',
   ttlMs: 'N',
   keepLifetime: 'true',
+  time: 'TIME',
 };
 
 const VERB_HELP = VERB_NAMES.map((verb) => {
   const { summary, target, required, optional } = VERBS[verb];
   const show = (field: Field): string => `"${field}":${PLACEHOLDERS[field]}`;
   const form = [`"${verb}":${target.toUpperCase()}`, ...required.map(show)].join(',');
-  return `{${form}}: ${summary}.${optional.length === 0 ? '' : ` Optional: ${optional.map(show).join(', ')}.`}`;
+  return `{${form}}: ${summary}. Optional: ${optional.map(show).join(', ')}.`;
 });
 
 export const WRITE: Command = {
@@ -83,7 +85,7 @@ export const WRITE: Command = {
   words: ['write'],
   summary: 'Run a transaction: apply several writes atomically',
   details: [
-    'Reads one JSON object per line from stdin, in one of the following forms. "bound" makes a key ephemeral, and "keepLifetime" keeps its TTL and its lock, as "add" does without it. Unknown fields are rejected.',
+    'Reads one JSON object per line from stdin, in one of the following forms. "bound" makes a key ephemeral, and "keepLifetime" keeps its TTL and its lock, as "add" does without it. TIME is a date with a time, such as "2027-01-31T14:05:00Z". Unknown fields are rejected.',
     ...VERB_HELP,
     'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
     FENCE_HELP,

@@ -47,9 +47,14 @@ export class AppendReport {
   }
 
   /** Returns the line's record, which is the next one of the bulk writer's input. */
-  take({ number, item }: Line<Uint8Array>): Uint8Array {
+  take<Item>({ number, item }: Line<Item>): Item {
     this.#lineNumbers[this.#takenCount++ % this.#lineNumbers.length] = number;
     return item;
+  }
+
+  /** The line of the first record that is not confirmed. */
+  get nextLine(): number {
+    return this.#lineOf(this.#confirmedCount);
   }
 
   async confirm({ index, count, offset }: AppendedBatch): Promise<void> {

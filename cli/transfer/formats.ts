@@ -3,7 +3,9 @@
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { KEY_TTL_MAX_MS, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../core/base/limits.ts';
 import { checkKey, checkTtl, checkValue } from '../../core/client/options/arguments.ts';
+import type { NewRecord } from '../../core/index.ts';
 import type { JsonLines } from '../../host/io/json-lines.ts';
+import { parseJsonTime } from './dates.ts';
 import type { KeyWrite } from './key-writer.ts';
 
 /** Accepts `revision`, so that the lines of `kv list --json` and `kv watch --json` can be imported. */
@@ -28,8 +30,8 @@ export function keyLineFormat(source: string): JsonLines<KeyWrite> {
   };
 }
 
-/** The lines of `read --json`. `log`, `offset` and `time` describe the record's origin. */
-export const RECORD_LINE_FORMAT: JsonLines<Uint8Array> = {
+/** The lines of `read --json`. `log` and `offset` describe the record's origin. */
+export const RECORD_LINE_FORMAT: JsonLines<NewRecord> = {
   source: 'stdin',
   fields: ['data', 'encoding', 'log', 'offset', 'time'],
   parse(object) {
@@ -43,7 +45,7 @@ export const RECORD_LINE_FORMAT: JsonLines<Uint8Array> = {
       throw new Error(`"data" is not valid ${encoding === 'base64' ? 'padded base64' : 'Unicode'}`);
     if (data.length < RECORD_BYTES_MIN || data.length > RECORD_BYTES_MAX)
       throw new Error(`"data" has ${data.length} bytes; a record is 1 byte to 1 MiB`);
-    return data;
+    return { data, time: (object.time ?? null) === null ? null : parseJsonTime(object.time) };
   },
 };
 

@@ -1,9 +1,10 @@
 /** Passes the lines of stdin to the bulk writer, and after a signal also those that exist only in its pipe. */
 
+import type { NewRecord } from '../../core/index.ts';
 import type { Line } from '../../host/io/lines.ts';
 import type { StoppablePipe } from '../../host/io/stoppable-pipe.ts';
 
-type Lines = readonly Line<Uint8Array>[];
+export type Lines = readonly Line<Uint8Array | NewRecord>[];
 
 /** What a stopped pipe has delivered. */
 export interface ReadLines {

@@ -19,7 +19,7 @@
  *       key's TTL and owner; a step that appends many records; the time of each record, in entries, snapshots, record
  *       indexes and backups
  *   7   the id of a key's event in HTTP names the cluster; a bound on the times of each log's trimmed and untimed
- *       records; writes that depend on the tokens of several locks
+ *       records; writes that depend on the tokens of several locks; times that writers give their records
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -39,12 +39,16 @@ export const KEY_CURSORS_VERSION = 7;
 /** From this version on, the state has a bound on the times of each log's trimmed and untimed records. */
 export const TIME_BOUNDS_VERSION = 7;
 
+/** From this version on, a writer can give a record its time. */
+export const WRITERS_TIMES_VERSION = 7;
+
 /** The user-visible features of each version above CLUSTER_VERSION_MIN. */
 export const VERSION_FEATURES: Readonly<Record<number, readonly string[]>> = {
   7: [
     'cursors of key watches over HTTP',
     'reads by time that begin right after the last trimmed record',
     'atomic checks of the enclosing locks in nested commands',
+    'times that writers give their records',
   ],
 };
 

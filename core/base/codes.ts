@@ -138,6 +138,7 @@ export const REASONS = [
   'sequence-too-old',
   'too-many-client-ids',
   'records-lost',
+  'bad-time',
 ] as const;
 
 /** Why a request was refused; one of REASONS. */

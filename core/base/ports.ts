@@ -24,6 +24,9 @@ export interface Clock {
   sleptMs?(): number;
 }
 
+/** Like `clock.now`, but it also advances while the machine is suspended. */
+export const monotonicNow = (clock: Clock): number => clock.now() + (clock.sleptMs?.() ?? 0);
+
 export function sleep(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.after(delayMs, resolve));
 }

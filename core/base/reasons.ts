@@ -243,6 +243,10 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     FIX_ARGUMENT_ADVICE,
   ),
   'bad-keep': row('A retention limit is not a positive integer.', FIX_ARGUMENT_ADVICE),
+  'bad-time': row(
+    'A record’s time is before 1970, or more than an hour ahead of the leader’s clock.',
+    'Check the time’s unit and zone, and the leader’s clock.',
+  ),
   'internal-error': row(
     'A bug in the server failed this request before anything was written.',
     'Report it, with the stack trace from the server’s log.',

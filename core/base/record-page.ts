@@ -25,7 +25,7 @@ export interface RecordRun {
 export interface TimedRecord {
   /** The record's content. */
   readonly data: Uint8Array;
-  /** When it was appended, in milliseconds since 1970. Undefined if that was below cluster version 6. */
+  /** In milliseconds since 1970. Undefined if the record was appended below cluster version 6. */
   readonly timeMs: number | undefined;
 }
 

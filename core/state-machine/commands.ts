@@ -71,6 +71,8 @@ export type LogOperation =
       readonly data: Uint8Array;
       /** Null for a log without a guard. */
       readonly fence: Fence | null;
+      /** The writer's time for the record, instead of the leader's clock. Needs cluster version 7. */
+      readonly timeMs?: number;
     }
   | {
       readonly type: 'create-log';
@@ -114,9 +116,19 @@ export type TransactionWrite =
   | { readonly type: 'kv-bind'; readonly key: string }
   /** Deletes the key after `ttlMs`, unless a later write removes its lifetime. */
   | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
-  | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array }
+  | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array; readonly timeMs?: number }
   /** Appends several records in one step, whose result is the first offset. Needs cluster version 6. */
-  | { readonly type: 'append-many'; readonly log: string; readonly records: readonly Uint8Array[] };
+  | {
+      readonly type: 'append-many';
+      readonly log: string;
+      readonly records: readonly Uint8Array[];
+      /** The writer's time for each record, or null for the leader's clock. Needs cluster version 7. */
+      readonly times?: readonly (number | null)[];
+      /** `times` says when the writer read the records, and applies only to those that have waited for over a second. */
+      readonly areReadTimes?: true;
+    }
+  /** Changes nothing. Its result is the leader's wall clock in the entry. Needs cluster version 7. */
+  | { readonly type: 'read-clock' };
 
 /** A write of keys or logs. */
 export type PlainWrite =
@@ -257,8 +269,8 @@ export type Command =
        */
       readonly timeMs?: number;
       /**
-       * The leader's wall clock, in milliseconds since 1970. It becomes the time of the records that the entry appends,
-       * and decides nothing else. Needs cluster version 6, from which on the leader sets it in every entry that appends.
+       * The leader's wall clock, in milliseconds since 1970. It is the time of the entry's records, or limits their
+       * writer's. Needs cluster version 6, from which on the leader sets it in every entry that appends.
        */
       readonly wallMs?: number;
     } & RequestNumber)

@@ -69,11 +69,22 @@ export interface TimeSpan {
   readonly maxMs: number;
   /** True if no record has an earlier time than the one before it. */
   readonly isSorted: boolean;
+  /** Pairs of times in ascending order. No record has a time between the two of a pair, which are themselves excluded. */
+  readonly holes?: readonly number[];
+}
+
+export interface WritersTimes {
+  /** The time of the last record. */
+  readonly lastMs: number;
+  /** The latest time that a record before the first span may have. */
+  readonly earlierMs: number;
 }
 
 export interface RecordTimesImage {
   readonly log: string;
   readonly spans: readonly TimeSpan[];
+  /** Present once the log has had a record with a writer's time, which needs cluster version 7. */
+  readonly writers?: WritersTimes;
 }
 
 /** A log's trimmed and untimed records have times up to `latestMs`, and had arrived by the cluster time `timeMs`. */

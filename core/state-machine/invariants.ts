@@ -244,9 +244,10 @@ function* checkLogs(image: MachineImage): Steps {
 function* checkRecordTimes({ recordTimes, timeBounds, logs }: MachineImage): Steps {
   const counts = new Map(logs.map(({ name, count }) => [name, count]));
   let previous = '';
-  yield* each(recordTimes, ({ log, spans }) => {
+  yield* each(recordTimes, ({ log, spans, writers }) => {
     assert(log > previous, () => `the times of log ${log} are out of order`);
-    assert(spans.at(-1)?.isSorted === true, () => `the times of log ${log} do not end with a sorted span`);
+    const hasLastTime = writers === undefined ? spans.at(-1)?.isSorted === true : spans.length > 0;
+    assert(hasLastTime, () => `the times of log ${log} do not end with a sorted span`);
     for (const [at, { from, minMs, maxMs }] of spans.entries()) {
       const end = spans[at + 1]?.from ?? counts.get(log) ?? 0;
       assert(from < end && minMs <= maxMs, () => `log ${log} has an empty span of times at ${from}`);

@@ -11,7 +11,7 @@
 import { assert } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
-import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
+import { COUNTER_MAX, LOGS_MAX, RECORD_TIME_AHEAD_MS_MAX } from '../base/limits.ts';
 import type { LogInfo, OperationResult, Retention } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
 import type { RetentionImage, TimeBoundImage } from './image.ts';
@@ -120,8 +120,13 @@ export class Logs {
     return true;
   }
 
-  /** Appends a record. The caller has checked the fence. */
-  append(name: string, data: Uint8Array, draft: EffectsDraft): OperationResult {
+  /** Whether a writer's time is too far ahead of the leader's clock. */
+  isTooLate(givenMs: number | null | undefined): boolean {
+    return (givenMs ?? 0) > (this.wallMs ?? 0) + RECORD_TIME_AHEAD_MS_MAX;
+  }
+
+  /** Appends a record, with its writer's time if there is one. The caller has checked the fence and that time. */
+  append(name: string, data: Uint8Array, draft: EffectsDraft, givenMs?: number): OperationResult {
     const log = this.#logs.get(name);
     assert(log !== undefined, () => `append to unknown log ${name}`);
     assert(log.bytes + data.length < COUNTER_MAX, () => `log ${name} is full`);
@@ -129,12 +134,12 @@ export class Logs {
     log.bytes += data.length;
     log.chain = crc32c(data, log.chain);
     // No leader omits the time once the log has one, but the files rely on it for any entry.
-    const timeMs = this.wallMs ?? this.times.lastMs(name);
+    const timeMs = givenMs ?? this.wallMs ?? this.times.lastMs(name);
     const { id, chain } = log;
     if (timeMs === undefined) draft.files.push({ type: 'append', id, offset, data, chain });
     else {
       draft.files.push({ type: 'append', id, offset, data, chain, timeMs });
-      this.times.recordAppend(name, offset, timeMs);
+      this.times.recordAppend(name, offset, timeMs, givenMs === undefined ? undefined : (this.wallMs ?? 0));
     }
     draft.changedLogs.push(name);
     this.retention.recordAppend(name, log.count, this.timeMs);

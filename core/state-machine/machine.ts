@@ -351,7 +351,7 @@ export class Machine {
   }
 
   /** Read access to the index of the records' times. */
-  get recordTimes(): Pick<RecordTimes, 'spans' | 'firstOffset' | 'lastMs'> {
+  get recordTimes(): Pick<RecordTimes, 'spans' | 'firstOffset' | 'lastMs' | 'earlierMs'> {
     return this.#logs.times;
   }
 

@@ -6,7 +6,7 @@
 import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
-import { KEYS_MAX, VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
+import { KEYS_MAX, UNDATED_WAIT_MS_MAX, VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
 import type { LifetimeChoice, OperationResult, TransactionWrite } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
@@ -27,13 +27,15 @@ interface KeyState {
 /** The key that a write sets, and what becomes of its lifetime. */
 type Target = { readonly key: string } & LifetimeChoice;
 
+type Appends = Extract<TransactionWrite, { type: 'append-many' }>;
+
 /** A validated change, which can no longer fail. */
 type StagedChange =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'bind'; readonly key: string; readonly token: number }
   | { readonly type: 'expire'; readonly expiry: KeyExpiryImage }
-  | { readonly type: 'append'; readonly log: string; readonly records: readonly Uint8Array[] };
+  | Appends;
 
 interface Refusal {
   readonly code: Code;
@@ -88,8 +90,14 @@ export class Transaction {
   }
 
   #apply(change: StagedChange, draft: EffectsDraft): OperationResult {
-    if (change.type === 'append') {
-      for (const data of change.records) this.#logs.append(change.log, data, draft);
+    if (change.type === 'append-many') {
+      const { log, records, times, areReadTimes } = change;
+      const { wallMs = 0 } = this.#logs;
+      for (let at = 0; at < records.length; at++) {
+        const givenMs = times?.[at] ?? undefined;
+        const isPrompt = areReadTimes && wallMs - (givenMs ?? wallMs) <= UNDATED_WAIT_MS_MAX;
+        this.#logs.append(log, records[at] as Uint8Array, draft, isPrompt ? undefined : givenMs);
+      }
       return done();
     }
     if (change.type === 'expire') {
@@ -119,8 +127,15 @@ export class Transaction {
   }
 
   #stage(write: TransactionWrite): Refusal | null {
-    if (write.type === 'append') return this.#append(write.log, [write.data]);
-    if (write.type === 'append-many') return this.#append(write.log, write.records);
+    if (write.type === 'append') {
+      const { log, data, timeMs = null } = write;
+      return this.#append({ type: 'append-many', log, records: [data], times: [timeMs] });
+    }
+    if (write.type === 'append-many') return this.#append(write);
+    if (write.type === 'read-clock') {
+      this.#results.push(this.#logs.wallMs ?? 0);
+      return null;
+    }
     const { key } = write;
     const { value, revision } = this.#keyState(key);
     switch (write.type) {
@@ -153,12 +168,13 @@ export class Transaction {
     }
   }
 
-  #append(log: string, records: readonly Uint8Array[]): Refusal | null {
+  #append(appends: Appends): Refusal | null {
+    const { log, records } = appends;
     const info = this.#logs.get(log);
     if (info === null) return { code: CODES.notFound, reason: 'no-such-log' };
     const offset = this.#logRecordCounts.get(log) ?? info.count;
     this.#logRecordCounts.set(log, offset + records.length);
-    this.#staged.push({ type: 'append', log, records });
+    this.#staged.push(appends);
     this.#results.push(offset);
     return null;
   }

@@ -141,9 +141,12 @@ function validateWrite(write: TransactionWrite): Reason | null {
       return validateOperation({ ...write, fence: null });
     case 'append-many': {
       if (!isName(write.log)) return 'bad-name';
+      if (write.times !== undefined && write.times.length !== write.records.length) return 'malformed';
       const hasNoEmptyRecord = write.records.every(({ length }) => length >= RECORD_BYTES_MIN);
       return write.records.length > 0 && hasNoEmptyRecord ? null : 'bad-size';
     }
+    case 'read-clock':
+      return null;
     case 'kv-add':
       if (!isKey(write.key)) return 'bad-key';
       return isIntegerInRange(write.by, -COUNTER_MAX) ? null : 'number-too-large';

@@ -50,6 +50,7 @@ export class Writes {
       }
       case 'batch':
         return (
+          this.#checkTimes(operation.writes) ??
           this.#checkTransactionFence(operation.writes, operation.fence, draft) ??
           new Transaction(this.#kv, this.#logs, this.#expiries, operation.fence?.token ?? 0).run(
             operation.writes,
@@ -74,6 +75,16 @@ export class Writes {
     return this.#locks.grant(token)?.lock === lock;
   }
 
+  /** Returns null unless a write has a time that is too far ahead. Such a read time is simply not used. */
+  #checkTimes(writes: readonly TransactionWrite[]): OperationResult | null {
+    const at = writes.findIndex((write) =>
+      write.type === 'append-many'
+        ? !write.areReadTimes && write.times?.some((timeMs) => this.#logs.isTooLate(timeMs))
+        : write.type === 'append' && this.#logs.isTooLate(write.timeMs),
+    );
+    return at < 0 ? null : refused(CODES.badRequest, 'bad-time', at + 1);
+  }
+
   /** Returns null if every write passes the fencing check. */
   #checkTransactionFence(
     writes: readonly TransactionWrite[],
@@ -94,11 +105,12 @@ export class Writes {
   }
 
   #append(operation: Append, draft: EffectsDraft): OperationResult {
+    if (this.#logs.isTooLate(operation.timeMs)) return refused(CODES.badRequest, 'bad-time');
     const log = this.#logs.get(operation.log);
     if (log === null) return refused(CODES.notFound, 'no-such-log');
     return (
       this.#checkFence(log.guard, operation.fence, draft) ??
-      this.#logs.append(operation.log, operation.data, draft)
+      this.#logs.append(operation.log, operation.data, draft, operation.timeMs)
     );
   }
 

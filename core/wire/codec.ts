@@ -10,6 +10,7 @@
 import { assert } from '../base/assert.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
 import {
+  BATCH_RECORDS_MAX,
   DECODED_NAME_BYTES_MAX,
   DECODED_VALUE_BYTES_MAX,
   MESSAGE_BYTES_MAX,
@@ -138,17 +139,44 @@ export function list<T>(countMax: number, codec: Codec<T>): Codec<readonly T[]> 
   };
 }
 
-/**
- * The times of a page of records: a count, and each time's difference from the one before. A difference d is the varint
- * 2d, or -2d - 1 if it is negative, so most take one byte.
- */
+/** A difference d is the varint 2d, or -2d - 1 if it is negative, so most take one byte. */
+const zigzag = (difference: number): number => (difference < 0 ? -2 * difference - 1 : 2 * difference);
+const unzigzag = (code: number): number => (code % 2 === 0 ? code / 2 : -(code + 1) / 2);
+
+const checkedTime = (reader: Reader, timeMs: number): number =>
+  timeMs < 0 || timeMs > RECORD_TIME_MS_MAX ? reader.fail('a time is out of range') : timeMs;
+
+export const RECORD_TIME: Codec<number> = {
+  write: VARINT.write,
+  read: (reader) => checkedTime(reader, reader.varint()),
+};
+
+/** Like PAGE_TIMES, but each difference is one higher, and 0 stands for null. */
+export const GIVEN_TIMES: Codec<readonly (number | null)[]> = {
+  write(writer, times) {
+    let lastMs = 0;
+    writer.list(times, (timeMs) => {
+      writer.varint(timeMs === null ? 0 : 1 + zigzag(timeMs - lastMs));
+      lastMs = timeMs ?? lastMs;
+    });
+  },
+  read(reader) {
+    let lastMs = 0;
+    return reader.list(BATCH_RECORDS_MAX, () => {
+      const code = reader.varint();
+      if (code === 0) return null;
+      lastMs = checkedTime(reader, lastMs + unzigzag(code - 1));
+      return lastMs;
+    });
+  },
+};
+
+/** The times of a page of records: a count, and each time's difference from the one before. */
 export const PAGE_TIMES: Codec<readonly number[]> = {
   write(writer, times) {
     writer.varint(times.length);
-    for (let at = 0; at < times.length; at++) {
-      const difference = (times[at] as number) - (at === 0 ? 0 : (times[at - 1] as number));
-      writer.varint(difference < 0 ? -2 * difference - 1 : 2 * difference);
-    }
+    for (let at = 0; at < times.length; at++)
+      writer.varint(zigzag((times[at] as number) - (at === 0 ? 0 : (times[at - 1] as number))));
   },
   read(reader) {
     const count = reader.varint();
@@ -156,8 +184,7 @@ export const PAGE_TIMES: Codec<readonly number[]> = {
     const times = new Array<number>(count);
     for (let at = 0, timeMs = 0; at < count; at++) {
       const code = reader.varint();
-      if (code !== 0) timeMs += code % 2 === 0 ? code / 2 : -(code + 1) / 2;
-      if (timeMs < 0 || timeMs > RECORD_TIME_MS_MAX) reader.fail('a time is out of range');
+      if (code !== 0) timeMs = checkedTime(reader, timeMs + unzigzag(code));
       times[at] = timeMs;
     }
     return times;

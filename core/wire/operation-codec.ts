@@ -32,11 +32,13 @@ import {
   absentAs,
   BYTES,
   type Codec,
+  GIVEN_TIMES,
   implied,
   list,
   NAME,
   nullable,
   oneOf,
+  RECORD_TIME,
   SIGNED,
   struct,
   text,
@@ -92,13 +94,34 @@ const keepingLifetime = <Layout>(tag: number, layout: Layout) => ({
   layout: { ...layout, keepsLifetime: implied(true) },
 });
 
+const APPEND = { log: NAME, data: BYTES };
+const FENCED_APPEND = { ...APPEND, fence: nullable(FENCE) };
+const APPEND_MANY = { log: NAME, records: list(BATCH_RECORDS_MAX, BYTES) };
+
+/** The layout of an append with its writer's time. */
+const withTime = <Layout>(layout: Layout) => ({
+  tag: 49,
+  when: ({ timeMs }: { readonly timeMs?: number }) => timeMs !== undefined,
+  layout: { ...layout, timeMs: RECORD_TIME },
+});
+
 /** These share their tags with the operations. An append has no fence here, because the transaction has one. */
 const TRANSACTION_WRITE = union<TransactionWrite>('transaction write', {
   'kv-put': [9, PUT, keepingLifetime(29, PUT)],
   'kv-delete': KEY_OPERATIONS['kv-delete'],
   'kv-cas': [11, CAS, keepingLifetime(30, CAS)],
-  append: [5, { log: NAME, data: BYTES }],
-  'append-many': [40, { log: NAME, records: list(BATCH_RECORDS_MAX, BYTES) }],
+  append: [5, APPEND, withTime(APPEND)],
+  'append-many': [
+    40,
+    APPEND_MANY,
+    {
+      tag: 51,
+      when: ({ areReadTimes }) => areReadTimes === true,
+      layout: { ...APPEND_MANY, times: GIVEN_TIMES, areReadTimes: implied(true) },
+    },
+    { tag: 50, when: ({ times }) => times !== undefined, layout: { ...APPEND_MANY, times: GIVEN_TIMES } },
+  ],
+  'read-clock': [52, {}],
   'kv-add': [18, ADD, keepingLifetime(31, ADD)],
   'kv-check': [19, { key: NAME, revision: VARINT }],
   'kv-bind': [20, { key: NAME }],
@@ -135,7 +158,7 @@ const FENCEABLE: Variants<KeyOperation | LogMaintenance> = {
 
 const PLAIN_WRITES: Variants<PlainWrite> = {
   ...FENCEABLE,
-  append: [5, { log: NAME, data: BYTES, fence: nullable(FENCE) }],
+  append: [5, FENCED_APPEND, withTime(FENCED_APPEND)],
   'create-log': [
     6,
     CREATE_LOG,

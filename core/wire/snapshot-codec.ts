@@ -19,6 +19,7 @@
  *   section 5: client ids, section 6: key expiries, as in CLIENT_ID and KEY_EXPIRY below
  *   section 7: the index of the records' times, as in RECORD_TIMES below; only from cluster version 6
  *   section 8: time bounds       := log text, latestMs, timeMs (varints); only from cluster version 7
+ *   section 9: section 7 for the logs with writers' times, as in WRITERS_TIMES below; only from cluster version 7
  *
  * A state that needs nothing from version 2 is written as version 1, since equal states must have equal bytes in
  * every release.
@@ -51,6 +52,8 @@ import {
   SESSION_SLOTS_MAX,
   SESSION_WINDOW,
   SESSIONS_MAX,
+  TIME_BLOCKS_MAX,
+  TIME_HOLES_MAX,
   TIME_SPANS_MAX,
   VALUE_BYTES_MAX,
   WAITERS_PER_LOCK_MAX,
@@ -72,8 +75,9 @@ import type {
   SessionImage,
   TimeBoundImage,
   TimeSpan,
+  WritersTimes,
 } from '../state-machine/image.ts';
-import { BOOL, type Codec, list, nullable, struct, text, VARINT } from './codec.ts';
+import { absentAs, BOOL, type Codec, list, nullable, struct, text, VARINT } from './codec.ts';
 import { DIGEST, LOCK_MODE, LOG, PROFILE, RETENTION } from './operation-codec.ts';
 import { decodeResult, encodeResult, RESULT } from './result-codec.ts';
 
@@ -88,6 +92,7 @@ const SECTIONS = {
   keyExpiries: 6,
   recordTimes: 7,
   timeBounds: 8,
+  writersTimes: 9,
 } as const;
 const CACHED_RESULTS_MAX = Math.ceil(IDEMPOTENCY_TABLE_BYTES_MAX / CACHED_RESULT_BYTES);
 const NONCE_BYTES = 16;
@@ -139,12 +144,16 @@ const CLIENT_ID = struct<ClientIdImage>({
   responses: list(SEQUENCE_WINDOW, struct({ sequence: VARINT, digest: DIGEST, answer: RESULT })),
 });
 const KEY_EXPIRY = struct<KeyExpiryImage>({ key: KEY, revision: VARINT, atMs: VARINT });
+const SPAN = { from: VARINT, minMs: VARINT, maxMs: VARINT, isSorted: BOOL };
 const RECORD_TIMES = struct<RecordTimesImage>({
   log: text(NAME_BYTES_MAX),
-  spans: list(
-    TIME_SPANS_MAX,
-    struct<TimeSpan>({ from: VARINT, minMs: VARINT, maxMs: VARINT, isSorted: BOOL }),
-  ),
+  spans: list(TIME_SPANS_MAX, struct<TimeSpan>(SPAN)),
+});
+const HOLES = absentAs(null, nullable(list(2 * TIME_HOLES_MAX, VARINT)));
+const WRITERS_TIMES = struct<RecordTimesImage>({
+  log: text(NAME_BYTES_MAX),
+  spans: list(TIME_SPANS_MAX + TIME_BLOCKS_MAX, struct<TimeSpan>({ ...SPAN, holes: HOLES })),
+  writers: struct<WritersTimes>({ lastMs: VARINT, earlierMs: VARINT }),
 });
 const TIME_BOUND = struct<TimeBoundImage>({ log: text(NAME_BYTES_MAX), latestMs: VARINT, timeMs: VARINT });
 
@@ -197,8 +206,10 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     out.writer.u8(SECTIONS.keyExpiries);
     yield* out.list(image.keyExpiries, KEY_EXPIRY.write);
   }
-  section(SECTIONS.recordTimes, image.recordTimes, RECORD_TIMES.write);
+  const timesByRule = Object.groupBy(image.recordTimes, ({ writers }) => (writers ? 'writers' : 'leaders'));
+  section(SECTIONS.recordTimes, timesByRule.leaders ?? [], RECORD_TIMES.write);
   section(SECTIONS.timeBounds, image.timeBounds, TIME_BOUND.write);
+  section(SECTIONS.writersTimes, timesByRule.writers ?? [], WRITERS_TIMES.write);
   out.writer.u8(SECTIONS.end);
   return out.finish(Uint8Array.of(VERSIONS.withSections));
 }
@@ -327,6 +338,11 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
         break;
       case SECTIONS.timeBounds:
         sections.timeBounds = yield* input.list(LOGS_MAX, TIME_BOUND.read);
+        break;
+      case SECTIONS.writersTimes:
+        sections.recordTimes = sections.recordTimes
+          .concat(yield* input.list(LOGS_MAX, WRITERS_TIMES.read))
+          .sort((a, b) => (a.log < b.log ? -1 : 1));
         break;
       default:
         input.fail(`unknown section ${tag}`);

@@ -52,8 +52,14 @@ export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender'
   'kv-check': { version: 6, grows: false, sender: 'writer', needsTime: false },
   'kv-bind': { version: 6, grows: true, sender: 'writer', needsTime: false },
   'kv-expire': { version: 6, grows: true, sender: 'writer', needsTime: true },
-  append: { version: 6, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
-  'append-many': { version: 6, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
+  append: { version: appendVersion, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
+  'read-clock': { version: 7, grows: false, sender: 'writer', needsTime: false },
+  'append-many': {
+    version: ({ times }) => (times === undefined ? 6 : 7),
+    grows: true,
+    sender: 'writer',
+    needsTime: logHasAgeLimit,
+  },
 };
 
 export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
@@ -93,7 +99,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
 
   append: {
-    version: 6,
+    version: appendVersion,
     grows: true,
     sender: 'writer',
     needsTime: logHasAgeLimit,
@@ -182,6 +188,10 @@ export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
   compact: { version: 6, grows: false },
 };
 
+function appendVersion({ timeMs }: { readonly timeMs?: number }): number {
+  return timeMs === undefined ? 6 : 7;
+}
+
 function ownLock({ lock }: { readonly lock: string }): string {
   return lock;
 }
@@ -248,14 +258,14 @@ export function needsTime(operation: Operation, hasAgeLimit: HasAgeLimit): boole
   return readTime(operationRow(operation), operation, hasAgeLimit);
 }
 
-/** Whether an operation may append a record. If so, the leader records its wall clock in the entry. */
-export function appends(operation: Operation): boolean {
-  if ('operation' in operation) return appends(operation.operation);
-  return operation.type === 'batch' ? operation.writes.some(isAppend) : isAppend(operation);
+/** Whether an operation may append a record or read the clock. If so, the leader records its wall clock in the entry. */
+export function needsWallClock(operation: Operation): boolean {
+  if ('operation' in operation) return needsWallClock(operation.operation);
+  return operation.type === 'batch' ? operation.writes.some(usesClock) : usesClock(operation);
 }
 
-const isAppend = ({ type }: Operation | TransactionWrite): boolean =>
-  type === 'append' || type === 'append-many';
+const usesClock = ({ type }: Operation | TransactionWrite): boolean =>
+  type === 'append' || type === 'append-many' || type === 'read-clock';
 
 export function isPlainWrite(operation: Operation): operation is PlainWrite {
   return 'log' in operation || 'fence' in operation || operation.type.startsWith('kv-');

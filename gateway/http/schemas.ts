@@ -95,12 +95,18 @@ export const Switch = z.preprocess((text) => {
   return /^(0|false|no)$/i.test(String(text)) ? false : text;
 }, Flag);
 
-const INSTANT_FORM = 'a time with its zone, such as 2027-01-31T14:05:00Z; write + as %2B';
-/** A time in RFC 3339, as a Date. Records have whole milliseconds, so rounding up changes no result. */
-export const Instant = z.iso
+const INSTANT_FORM = 'a time with its zone, such as 2027-01-31T14:05:00Z; in a URL, write + as %2B';
+const InstantText = z.iso
   .datetime({ offset: true, error: INSTANT_FORM })
-  .meta({ examples: ['2027-01-31T14:05:00Z'] })
-  .transform((text) => new Date(Date.parse(text) + (/\.\d{3}\d*[1-9]/.test(text) ? 1 : 0)));
+  .meta({ examples: ['2027-01-31T14:05:00Z'] });
+/** A time in RFC 3339, as a Date. Records have whole milliseconds, so rounding up changes no result. */
+export const Instant = InstantText.transform(
+  (text) => new Date(Date.parse(text) + (/\.\d{3}\d*[1-9]/.test(text) ? 1 : 0)),
+);
+/** The time that a writer gives its record. */
+export const RecordTime = InstantText.transform((text) => new Date(text));
+export const RECORD_TIME_HELP =
+  'The record’s time, instead of the leader’s clock. It must not be before 1970, or more than an hour ahead of that clock. Needs cluster version 7.';
 
 const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
   stringMatching(new RegExp(`^[0-9]{1,16}(\\.[0-9]{1,6})?(${units})$`), form)
@@ -133,6 +139,7 @@ const FIELDS: Readonly<Record<Field, z.ZodType>> = {
   bound: Flag.describe('The key is deleted when the grant in `Bramble-Token` ends.'),
   ttlMs: KeyTtlMs.describe('The key is deleted after this many milliseconds.'),
   keepLifetime: Flag.describe('The key keeps its TTL and its owner.'),
+  time: RecordTime.describe(RECORD_TIME_HELP),
 };
 
 function writeSchema(verb: Verb) {

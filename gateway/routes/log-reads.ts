@@ -1,11 +1,11 @@
 /** Routes that read a log, either to its current end or following it until the client disconnects. */
 
-import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
+import { CODES, type LogRecord, type ReadOptions, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
 import { recordLine } from '../../host/io/record-text.ts';
 import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
 import type { Outcome, Stream } from '../http/messages.ts';
-import { badRequest, refused } from '../http/problem.ts';
+import { badRequest, problemOf, refused } from '../http/problem.ts';
 import { decimal, Instant, LogEntry, NonNegativeInteger, RecordEventId, Switch } from '../http/schemas.ts';
 import type { StreamWriter } from '../http/stream-writer.ts';
 import type { Call } from '../routing/call.ts';
@@ -21,7 +21,7 @@ const FROM = inQuery('from', decimal(NonNegativeInteger), 'The offset of the fir
 const LAST = inQuery(
   'last',
   decimal(NonNegativeInteger),
-  'Begin this many records before the end; 0: only new ones.',
+  'Begin this many records before the end of the log, or of the period; 0: only new ones.',
 );
 const SINCE = inQuery(
   'since',
@@ -31,7 +31,17 @@ const SINCE = inQuery(
 const SKIP_GAPS = inQuery(
   'skip-gaps',
   Switch,
-  'Begin with the oldest record instead of failing with 410. A gap during the read still ends it.',
+  'Continue after trimmed, untimed or lost records instead of failing with 410.',
+);
+const REPORT_GAPS = inQuery(
+  'report-gaps',
+  Switch,
+  'Like `skip-gaps`, and write the line `{"gap":PROBLEM}` for each gap. Only for JSON lines, without `follow`.',
+);
+const REVERSE = inQuery(
+  'reverse',
+  Switch,
+  'Read in descending order, from the last record or from `from`. Not for events, nor with `follow`.',
 );
 const UNTIL = inQuery(
   'until',
@@ -64,6 +74,12 @@ const entryOf = (record: LogRecord) => record.toJSON();
 
 const periodOf = (call: Call) => ({ since: call.get(SINCE), until: call.get(UNTIL) });
 
+/** The `onGap` of a read. It adds each error to `gaps`, if the client wants them. */
+function gapHandler(call: Call, gaps: RefusedError[] = []): ((error: RefusedError) => void) | undefined {
+  if (call.get(REPORT_GAPS)) return (error) => void gaps.push(error);
+  return call.get(SKIP_GAPS) ? () => {} : undefined;
+}
+
 /**
  * A cursor has the form `OFFSET@IDENTITY`: the offset of the next record, and the identity of the log. An event id has
  * the same form, with the offset of the event's own record.
@@ -91,6 +107,8 @@ interface ReadStart {
   readonly count: number;
   /** The number of records that a read by time has skipped, although they may be in its period. */
   readonly untimed: number | undefined;
+  /** With `report-gaps`: those before `first`. */
+  readonly gaps: readonly RefusedError[];
 }
 
 /** Returns the position after `Last-Event-ID`, or undefined if the request has none. */
@@ -108,20 +126,35 @@ async function startOf(call: Call): Promise<ReadStart> {
   const last = resumed === undefined ? call.get(LAST) : undefined;
   const from = resumed?.from ?? call.get(FROM);
   const limit = Math.min(1, call.get(LIMIT) ?? 1);
-  const onGap = call.get(SKIP_GAPS) ? () => {} : undefined;
-  const options = { from, last, limit, stale, onGap, ...periodOf(call) };
+  const gaps: RefusedError[] = [];
+  const options = { from, last, limit, stale, onGap: gapHandler(call, gaps), ...periodOf(call) };
+  if (call.get(REVERSE)) return reverseStartOf(call, options, gaps);
   const { records, cursor, next, count, untimed } = await call.client.read(log, options);
   // The client has seen a record that this log does not have. Waiting for that offset would skip the records before it.
   if (resumed !== undefined && resumed.offset > count && !stale) {
     const detail = `Cannot resume log "${log}" at ${resumed.offset}: it has ${count} records, so it is another log`;
     throw refused(CODES.notFound, 'no-such-log', detail);
   }
-  return { first: records, cursor, remaining: Math.max(0, count - next), count, untimed };
+  return { first: records, cursor, remaining: Math.max(0, count - next), count, untimed, gaps };
+}
+
+async function reverseStartOf(call: Call, options: ReadOptions, gaps: RefusedError[]): Promise<ReadStart> {
+  const log = call.required(LOG);
+  const { since, until, last, stale } = options;
+  const { cursor, count } = await call.client.read(log, { ...options, reverse: true, limit: 0 });
+  // The read reaches trimmed and untimed records last, when its status and headers have been sent.
+  const mayEndBefore = since !== undefined && (last ?? call.get(LIMIT)) !== undefined;
+  const oldest =
+    (since ?? until) === undefined || mayEndBefore
+      ? null
+      : await call.client.read(log, { since, until: since ?? 0, limit: 0, stale, onGap: gapHandler(call) });
+  return { first: [], cursor, remaining: last ?? count, count, untimed: oldest?.untimed, gaps };
 }
 
 /** Yields the records after a cursor, including future ones. It may include some before `since`. */
 function followLog(call: Call, log: string, cursor: string, signal: AbortSignal): AsyncIterable<LogRecord> {
   const { client, parts } = call;
+  const onGap = gapHandler(call);
   async function* tail(start: string, stopSignal: AbortSignal, period = {}): AsyncGenerator<LogRecord> {
     for (let from = start; ;) {
       const records = (): AsyncGenerator<LogRecord, void> =>
@@ -132,6 +165,7 @@ function followLog(call: Call, log: string, cursor: string, signal: AbortSignal)
           signal: stopSignal,
           onOutage() {},
           onUntimed() {},
+          onGap,
         });
       try {
         for await (const record of records()) {
@@ -141,12 +175,12 @@ function followLog(call: Call, log: string, cursor: string, signal: AbortSignal)
         return;
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
-        await retryDuringOutage(parts.clock, stopSignal, () => client.read(log, { from, limit: 0 }));
+        await retryDuringOutage(parts.clock, stopSignal, () => client.read(log, { from, limit: 0, onGap }));
       }
     }
   }
-  // The feed has no end.
-  if (call.get(UNTIL) !== undefined) return tail(cursor, signal, periodOf(call));
+  // The feed has no end, and fails at a gap.
+  if (call.get(UNTIL) !== undefined || onGap !== undefined) return tail(cursor, signal, periodOf(call));
   const identity = identityOf(cursor);
   const feed = parts.feeds.getOrCreate<LogRecord>(`log ${log}${identity}`, {
     position: ({ offset }) => offset,
@@ -164,8 +198,10 @@ async function* recordsOf(
   start: ReadStart,
   follow: boolean,
   signal: AbortSignal,
+  onGap = gapHandler(call),
 ): AsyncGenerator<LogRecord> {
   const log = call.required(LOG);
+  const reverse = call.get(REVERSE);
   const { first, cursor, remaining, count } = start;
   const period = periodOf(call);
   const limit = (call.get(LIMIT) ?? Number.POSITIVE_INFINITY) - first.length;
@@ -180,6 +216,10 @@ async function* recordsOf(
         limit: remainingCount,
         signal,
         stale: call.get(STALE),
+        reverse,
+        onGap,
+        // The header has their number.
+        ...(reverse && period.since === undefined && { onUntimed() {} }),
       });
   for await (const record of records) {
     if (!follow && record.offset >= count) return;
@@ -187,8 +227,18 @@ async function* recordsOf(
     yield record;
     if (--remainingCount === 0) return;
   }
-  if (period.since !== undefined || period.until !== undefined) return;
+  if (reverse || (period.since ?? period.until ?? onGap) !== undefined) return;
   throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
+}
+
+async function* linesWithGaps(call: Call, start: ReadStart): AsyncGenerator<Uint8Array> {
+  const gaps = [...start.gaps];
+  const gapLines = () => gaps.splice(0).map((error) => jsonLine({ gap: problemOf(error).body }));
+  for await (const record of recordsOf(call, start, false, call.request.signal, gapHandler(call, gaps))) {
+    if (gaps.length > 0) yield* gapLines();
+    yield jsonLine(entryOf(record));
+  }
+  yield* gapLines();
 }
 
 async function send(call: Call, form: Form, start: ReadStart, writer: StreamWriter): Promise<void> {
@@ -222,8 +272,10 @@ async function read(call: Call): Promise<Outcome> {
   const follow = call.get(FOLLOW) === true;
   if (call.get(FROM) !== undefined && call.get(LAST) !== undefined)
     throw badRequest('Give from or last, not both');
-  if (call.get(LAST) !== undefined && (call.get(SINCE) ?? call.get(UNTIL)) !== undefined)
-    throw badRequest('Give last or a period with since and until, not both');
+  if (call.get(REVERSE) && (follow || form === EVENTS || call.get(LAST_EVENT_ID)))
+    throw badRequest('A reverse read has an end; it takes neither follow, nor events, nor Last-Event-ID');
+  if (call.get(REPORT_GAPS) && (follow || form !== LINES))
+    throw badRequest('report-gaps needs as=jsonl without follow; use skip-gaps');
   if (form === ARRAY && follow)
     throw badRequest('A JSON array has an end; follow a log with as=jsonl or as=events');
   if (form === EVENTS) return readEvents(call);
@@ -235,6 +287,7 @@ async function read(call: Call): Promise<Outcome> {
     ...(start.untimed !== undefined && { 'bramble-untimed': String(start.untimed) }),
   };
   if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
+  if (call.get(REPORT_GAPS)) return { headers, chunks: () => linesWithGaps(call, start) };
   const records = () => recordsOf(call, start, false, call.request.signal);
   const encode = ENCODERS.get(form);
   return {
@@ -252,7 +305,20 @@ export const LOG_READ_ROUTES: readonly Route[] = [
     details:
       'Starts at the oldest retained record by default. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
     right: 'read',
-    parameters: [LOG, FROM, LAST, SINCE, UNTIL, SKIP_GAPS, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
+    parameters: [
+      LOG,
+      FROM,
+      LAST,
+      SINCE,
+      UNTIL,
+      SKIP_GAPS,
+      REPORT_GAPS,
+      LIMIT,
+      REVERSE,
+      FOLLOW,
+      LAST_EVENT_ID,
+      STALE,
+    ],
     forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
     responses: {
       200: {

@@ -17,6 +17,8 @@ import {
   longDuration,
   Name,
   NonNegativeInteger,
+  RECORD_TIME_HELP,
+  RecordTime,
   RetentionLimit,
   Switch,
 } from '../http/schemas.ts';
@@ -44,6 +46,7 @@ const KEEP_ALL = inQuery(
 );
 const IF_ABSENT = inHeader('If-None-Match', z.enum(['*'], '*'), '`*`: 412 if the log exists.');
 const BEFORE = inQuery('before', decimal(NonNegativeInteger), 'Delete only the records below this offset.');
+const TIME = inQuery('time', RecordTime, RECORD_TIME_HELP);
 
 const Logs = z.array(Log);
 
@@ -156,7 +159,10 @@ async function remove(call: Call): Promise<Reply> {
 async function append(call: Call): Promise<Reply> {
   const log = call.required(LOG);
   if (call.body.length === 0) throw sizeRefusal('A record has at least 1 byte, and the body is empty');
-  const { offset } = await call.client.append(log, call.body, writeOptionsOf(call));
+  const { offset } = await call.client.append(log, call.body, {
+    ...writeOptionsOf(call),
+    time: call.get(TIME),
+  });
   // The URL is relative, so that it also works under a proxy's path prefix.
   const location = `${log}?from=${offset}&limit=1&as=bytes`;
   return json(Appended, { log, offset }, { status: 201, headers: { location } });
@@ -198,7 +204,7 @@ export const LOG_ROUTES: readonly Route[] = [
     details:
       'The body becomes one record of 1 byte to 1 MiB. The response comes when a majority has it on disk.',
     right: 'write',
-    parameters: [LOG, ...WRITE_PARAMETERS],
+    parameters: [LOG, TIME, ...WRITE_PARAMETERS],
     body: {
       help: 'The record',
       bytesMax: RECORD_BYTES_MAX,

@@ -130,6 +130,8 @@ export async function restoreInto(
       return record;
     };
     const times = new RecordTimes();
+    // Only a backup from before cluster version 7 may lack times, and an index of writers' times also covers trimmed ones.
+    times.load(image.recordTimes.filter(({ writers }) => writers !== undefined));
     for (const log of image.logs) logs.push(await restoreLog({ storage, times }, log, readRecord));
     if ((await file.block()).length > 0)
       throw new CommandError('The backup file has more records than its manifest lists', EXIT.refused);
@@ -228,12 +230,13 @@ async function restoreLog(
   // so each counts as one byte, the minimum record size.
   let chain = 0;
   let bytes = start;
+  const isIndexed = times.firstOffset(name) !== undefined;
   storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
   for (let ordinal = start; ordinal < count; ordinal++) {
     const { data, timeMs } = await readRecord();
-    if (timeMs === undefined ? times.lastMs(name) !== undefined : timeMs > RECORD_TIME_MS_MAX)
+    if (timeMs === undefined ? ordinal >= (times.firstOffset(name) ?? count) : timeMs > RECORD_TIME_MS_MAX)
       throw new CommandError(`The backup's record ${ordinal} of log ${name} has no valid time`, EXIT.refused);
-    if (timeMs !== undefined) times.recordAppend(name, ordinal, timeMs);
+    if (timeMs !== undefined && !isIndexed) times.recordAppend(name, ordinal, timeMs);
     chain = crc32c(data, chain);
     bytes += data.length;
     storage.stage([{ type: 'record', id, data, timeMs }]);

@@ -51,7 +51,8 @@ export async function downloadBackup(client: Client): Promise<Backup> {
     const [last] = start < count ? await client.recordsOf(index, { id, from: count - 1 }) : [];
     if (last?.length !== logRecords.at(-1)?.data.length)
       throw new Error(`the last record of log ${name} differs`);
-    const lastMs = image.value.recordTimes.find(({ log }) => log === name)?.spans.at(-1)?.maxMs;
+    const times = image.value.recordTimes.find(({ log }) => log === name);
+    const lastMs = times?.writers?.lastMs ?? times?.spans.at(-1)?.maxMs;
     if (start < count && logRecords.at(-1)?.timeMs !== lastMs)
       throw new Error(`a backup lacks times of log ${name}`);
   }

@@ -51,8 +51,10 @@ const CONCURRENT_APPENDS_FRACTION = 0.1;
 const IMPORTS_FRACTION = 0.4;
 /** The fraction of seeds that end with a cluster that grows and shrinks. */
 const RESIZING_FRACTION = 0.08;
+/** The fraction of seeds with logs that also have writers' times, and reverse and merged reads. */
+const RECORD_TIMES_FRACTION = 0.3;
 
-export type Feature = keyof typeof FEATURES | 'concurrent-appends';
+export type Feature = keyof typeof FEATURES | 'concurrent-appends' | 'record-times';
 export type Fault = (typeof FAULTS)[number];
 export type Size = (typeof SIZES)[number] | 'small';
 
@@ -121,7 +123,14 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   };
   const drawn = prng.chance(CONCURRENT_APPENDS_FRACTION) ? withConcurrentAppends(plan) : plan;
   const hasImports = !isSmall && prng.chance(IMPORTS_FRACTION);
-  return { ...drawn, hasImports, resizes: prng.chance(RESIZING_FRACTION) };
+  const resizes = prng.chance(RESIZING_FRACTION);
+  const hasTimes = prng.chance(RECORD_TIMES_FRACTION) && drawn.features.includes('logs');
+  return {
+    ...drawn,
+    hasImports,
+    resizes,
+    features: hasTimes ? [...drawn.features, 'record-times'] : drawn.features,
+  };
 }
 
 /** Keeps the servers and their versions. Imports make few calls, so they get more kinds of faults. */

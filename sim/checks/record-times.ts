@@ -12,7 +12,7 @@ import type { LogRecord } from '../../core/client/data/log-record.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { Storage } from '../../core/storage/interface.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
-import { appends } from '../../core/wire/traits.ts';
+import { needsWallClock } from '../../core/wire/traits.ts';
 import type { ScenarioContext, Steps } from '../scenarios/context.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
@@ -74,7 +74,11 @@ export class RecordTimes {
     const propose = raft.propose.bind(raft);
     raft.propose = (type, data) => {
       const decoded = type === 'command' ? decodeCommand(data) : null;
-      if (decoded?.ok === true && decoded.value.type === 'request' && appends(decoded.value.operation)) {
+      if (
+        decoded?.ok === true &&
+        decoded.value.type === 'request' &&
+        needsWallClock(decoded.value.operation)
+      ) {
         const expected = Math.max(0, Math.floor(server.lastWallMs));
         if (decoded.value.wallMs !== expected)
           this.#fail(`${server.node} gives an append the time ${decoded.value.wallMs}, not ${expected}`);

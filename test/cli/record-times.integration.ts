@@ -68,3 +68,37 @@ test('read, tail and consume fail if their period may have trimmed records, unle
     check('consume a --name c --no-follow --from', ['--', 'cat']),
   ]);
 });
+
+test('an import keeps its readings’ times, and read merges, reverses and exports them', async (t) => {
+  const server = await startServer(t);
+  const client = await connectTo(t, server);
+  const run = (command: string, input = '') =>
+    server.run(command.split(' '), { input, environment: { TZ: 'UTC' } });
+  const ok = async (command: string, input = ''): Promise<string> => {
+    const { code, stdout, stderr } = await run(command, input);
+    t.deepEqual([code, stderr], [0, '']);
+    return `${stdout}`;
+  };
+  for (const log of ['out', 'in', 'copy']) await client.logs.create(log);
+  await Promise.all([
+    ok('append out --time-field date --to-json', 'date;°C\n01.01.2020;-3,5\n03.01.2020;4\n'),
+    ok('append in =1+1 --time 2020-01-02'),
+  ]);
+  const [merged, csv, json, late] = await Promise.all([
+    ok('tail out in --last 2 --until -1h --time'),
+    ok('read out in --reverse --limit 2 --csv'),
+    ok('read out --json'),
+    run('append copy --time-field t', 't\n2020-01-01\n9000-01-01\n'),
+  ]);
+  t.is(merged, '2020-01-02T00:00:00.000+00:00 in: =1+1\n2020-01-03T00:00:00.000+00:00 out: {"°C":4}\n');
+  t.is(
+    csv,
+    `time,log,offset,text\n2020-01-03T00:00:00.000Z,out,1,"{""°C"":4}"\n2020-01-02T00:00:00.000Z,in,0,'=1+1\n`,
+  );
+  t.is(late.code, 2);
+  t.regex(late.stderr, /last confirmed line is 2.*line 3: the time is more than an hour ahead/s);
+  await ok('append copy --from-json', json);
+  const contents = async (log: string, from: number) =>
+    (await client.read(log, { from })).records.map(({ text, time }) => [text, time]);
+  t.deepEqual(await contents('copy', 1), await contents('out', 0));
+});

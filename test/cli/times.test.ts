@@ -28,7 +28,9 @@ test('a time is an age, or a time of day with an optional date', (t) => {
   for (const text of [
     '',
     '20',
-    '20m',
+    '-20',
+    '20x',
+    '--1h',
     '20 ago',
     '1 2m ago',
     '2 months ago',
@@ -48,6 +50,14 @@ test('omitted digits are zero for records, and include the whole second for save
   t.is(parseSince('9:05:00.0071', NOW)?.getTime(), timeMs + 8);
   t.is(parseSince(localTimestamp(new Date(timeMs + 250)), NOW)?.getTime(), timeMs + 250);
   t.is(parseSince('now', NOW)?.getTime(), NOW);
+  for (const [text, hours] of Object.entries({
+    '7d': 168,
+    '-1h': 1,
+    '-1h30m': 1.5,
+    '2w': 336,
+    '-2 days': 48,
+  }))
+    t.is(parseSince(text, NOW)?.getTime(), NOW - hours * 3_600_000, text);
   t.is(parseSince('9999999999999 days ago', NOW), null);
   t.is(parseSaveTime('9:05', NOW), timeMs + 999);
 });

@@ -60,7 +60,7 @@ test('a read by time returns exactly its period in the order of the offsets, wha
     for (const bound of ['since', 'until'])
       await t.throwsAsync(a.read('a', { [bound]: EPOCH_MS / 1_000 }), { message: /multiply seconds/ });
     t.deepEqual(await offsets(a, { until: new Date(EPOCH_MS / 1_000) }), []);
-    await t.throwsAsync(a.read('a', { since: 0, last: 1 }), { message: /last cannot be combined/ });
+    t.deepEqual(await offsets(a, { ...period, last: 1 }), [5]);
   }));
 
 test('records get a time from version 6 on, and a read by time reports the older ones if they matter', (t) =>

@@ -7,7 +7,7 @@ import { startGateway } from '../support/gateways.ts';
 import { eventually, startServer } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
 
-test('a read names the lost records, and a follower and a consumer skip exactly those', async (t) => {
+test('a read names the lost records, and with on_gap every reader skips exactly those', async (t) => {
   const server = await startServer(t);
   const gateway = await startGateway(t, [server.address]);
   const folder = await pythonFolder(t, gateway);
@@ -39,5 +39,9 @@ assert [next(records).text for _ in range(4)] == list("abef")
 records.close()
 client.consume("old", "d", lambda batch, _: seen.extend(it.text for it in batch), batch=5, follow=False, on_gap=on_gap)
 assert (seen, gaps) == (list("abef"), [lost, lost]), (seen, gaps)
+for reverse, texts in ((False, "abef"), (True, "feba")):
+    gaps.clear()
+    assert ([it.text for it in client.read("old", reverse=reverse, on_gap=on_gap)], gaps) == (list(texts), [lost]), gaps
 `);
+  t.is(await (await gateway.ask('/logs/old?skip-gaps&as=bytes')).text(), 'abef');
 });

@@ -52,7 +52,13 @@ const FORMAT = {
     SEQUENCE_WINDOW: 8,
   },
   6: { TIME_SPANS_MAX: 32, BATCH_RECORDS_MAX: 1_024 },
-  7: {},
+  7: {
+    RECORD_TIME_AHEAD_MS_MAX: 3_600_000,
+    TIME_BLOCKS_MAX: 8_192,
+    TIME_BLOCK_RECORDS: 2_048,
+    TIME_HOLES_MAX: 8,
+    UNDATED_WAIT_MS_MAX: 1_000,
+  },
 };
 
 /** These only shape the response to a read. */

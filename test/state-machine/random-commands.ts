@@ -168,13 +168,20 @@ export class RandomCommands {
       const key = rng.pick(KEYS);
       const revision = machine.kv.get(key)?.revision ?? 0;
       const keyOperation = this.#keyOperation(rng.between(83, 100), key, `${rng.between(0, 4)}`);
+      const times = rng.chance(0.3) && { times: [null, rng.pick([0, 500, 4_000_000])] };
       const others: Record<Exclude<TransactionWrite['type'], KeyOperation['type']>, TransactionWrite> = {
         'kv-add': { type: 'kv-add', key, by: rng.between(-3, 4) },
         'kv-check': { type: 'kv-check', key, revision: rng.chance(0.8) ? revision : 1 },
         'kv-bind': { type: 'kv-bind', key },
         'kv-expire': { type: 'kv-expire', key, ttlMs: rng.between(1, 600_000) },
         append: { type: 'append', log: rng.pick(LOGS), data: rng.bytes(rng.between(1, 20)) },
-        'append-many': { type: 'append-many', log: rng.pick(LOGS), records: [rng.bytes(3), rng.bytes(9)] },
+        'append-many': {
+          type: 'append-many',
+          log: rng.pick(LOGS),
+          records: [rng.bytes(3), rng.bytes(9)],
+          ...times,
+        },
+        'read-clock': { type: 'read-clock' },
       };
       const step = rng.pick<TransactionWrite>([keyOperation, ...Object.values(others)]);
       const setsValue = step.type === 'kv-put' || step.type === 'kv-cas' || step.type === 'kv-add';

@@ -64,6 +64,7 @@ const optional = <T>(prng: Prng, value: T): T | undefined => (prng.chance(0.5) ?
 const maybe = <T>(prng: Prng, make: () => T): T | null => (prng.chance(0.3) ? null : make());
 const list = <T>(prng: Prng, countMax: number, make: () => T): T[] =>
   Array.from({ length: prng.between(0, countMax + 1) }, make);
+const recordTime = (prng: Prng): number => counter(prng) % 2 ** 47;
 const measured = (prng: Prng) => (prng.fraction() - 0.5) * 1e6;
 
 /** A refusal with a newer reason carries no leader (refusal-codec.ts). */
@@ -134,7 +135,7 @@ function commandFields(prng: Prng, type: Command['type']): EveryField<Command> {
         operation: operation(prng),
         unresponsive,
         timeMs: optional(prng, counter(prng)),
-        wallMs: optional(prng, counter(prng) % 2 ** 47),
+        wallMs: optional(prng, recordTime(prng)),
       };
     }
     case 'end-session':
@@ -192,6 +193,7 @@ function operationFields(prng: Prng, type: Operation['type']): EveryField<Operat
         log: target,
         data: prng.bytes(prng.between(0, 300)),
         fence: maybe(prng, () => fence(prng)),
+        timeMs: optional(prng, recordTime(prng)),
       };
     case 'create-log':
       return { type, log: target, guard: maybe(prng, () => name(prng)), keep: optional(prng, keep(prng)) };
@@ -273,9 +275,22 @@ function stepFields(prng: Prng, type: TransactionWrite['type']): EveryField<Tran
     case 'kv-expire':
       return { type, key, ttlMs: amount(prng) };
     case 'append':
-      return { type, log: key, data: prng.bytes(prng.between(0, 50)) };
-    case 'append-many':
-      return { type, log: key, records: list(prng, 5, () => prng.bytes(prng.between(0, 50))) };
+      return {
+        type,
+        log: key,
+        data: prng.bytes(prng.between(0, 50)),
+        timeMs: optional(prng, recordTime(prng)),
+      };
+    case 'append-many': {
+      const records = list(prng, 5, () => prng.bytes(prng.between(0, 50)));
+      const times = optional(
+        prng,
+        records.map(() => maybe(prng, () => recordTime(prng))),
+      );
+      return { type, log: key, records, times, areReadTimes: times && optional(prng, true) };
+    }
+    case 'read-clock':
+      return { type };
   }
 }
 
@@ -384,6 +399,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
           ...(prng.chance(0.5) && { sinceMs: counter(prng) }),
           ...(prng.chance(0.5) && { untilMs: counter(prng) }),
           ...(prng.chance(0.3) && { checksGap: true }),
+          ...(prng.chance(0.3) && { order: prng.pick(['forward', 'reverse'] as const) }),
         }),
       };
     case 'kv-get':

@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -265,3 +266,34 @@ def test_records_have_times_by_which_reads_followers_and_consumers_select(client
     assert seen == [third, second, third]
     with pytest.raises(TypeError, match="since must be a datetime"):
         client.read(name, since="yesterday")  # type: ignore[arg-type]
+
+
+def test_writers_give_records_their_times_and_reads_go_backwards(client: bramble.Client, name: str) -> None:
+    def day(number: int) -> datetime:
+        return datetime(2020, 1, number, tzinfo=UTC)
+
+    client.create_log(name)
+    client.append(name, "5", time=day(5))
+    client.transaction([bramble.WithTime(bramble.Append(name, "1"), day(1))])
+    rows = [bramble.NewRecord(str(number), day(number)) for number in (4, 9, 2)]
+    client.append_all(name, rows, idempotency_key="rows")
+    assert client.append_all(name, rows, idempotency_key="rows").skipped == 3
+    with pytest.raises(bramble.Error, match="the input differs"):
+        client.append_all(name, [row._replace(time=day(3)) for row in rows], idempotency_key="rows")
+    assert [record.time for record in client.read(name)] == [day(number) for number in (5, 1, 4, 9, 2)]
+
+    def texts(records: list[bramble.Record]) -> str:
+        return "".join(record.text or "" for record in records)
+
+    assert texts(client.read(name, reverse=True)) == "29415"
+    assert texts(client.read(name, 3, 2, reverse=True)) == "94"
+    assert texts(client.read(name, last=2, since=day(3), until=day(9))) == "54"
+    assert texts(client.read(name, last=2, since=day(3), reverse=True)) == "94"
+    with contextlib.closing(client.follow(name, last=1, since=day(3))) as follower:
+        assert next(follower).text == "9"
+
+    for when in (datetime(1969, 1, 1, tzinfo=UTC), datetime(9000, 1, 1, tzinfo=UTC)):
+        with pytest.raises(bramble.Error) as caught:
+            client.append_all(name, [*client.read(name, limit=1), bramble.NewRecord("x", when)])
+        assert caught.value.reason == "bad-time"
+    assert [(record.text, record.time) for record in client.read(name, 5)] == [("5", day(5))] * 2

@@ -6,6 +6,7 @@ import inspect
 import json
 import typing
 import urllib.request
+from datetime import datetime
 from typing import Any
 
 import pytest
@@ -13,7 +14,8 @@ import pytest
 import bramble
 from bramble._data._transaction import transaction_body
 
-KINDS = [kind for kind in typing.get_args(bramble.Write) if kind not in (bramble.WithOptions, bramble.KeepLifetime)]
+WRAPPERS = (bramble.WithOptions, bramble.KeepLifetime, bramble.WithTime)
+KINDS = [kind for kind in typing.get_args(bramble.Write) if kind not in WRAPPERS]
 WRAPPED = (bramble.CompareAndSwap, bramble.Add)
 REPLACING = (bramble.Put, bramble.CompareAndSwap)
 
@@ -26,6 +28,8 @@ def fields_sent(kind: Any) -> list[str]:
         write = bramble.WithOptions(write, revision=1, bound=True, ttl=1)
     if kind in REPLACING:
         write = bramble.KeepLifetime(write)
+    if kind is bramble.Append:
+        write = bramble.WithTime(write, datetime.now())
     return list(json.loads(transaction_body([write]))[0])
 
 
@@ -45,7 +49,8 @@ def test_each_write_is_exported_and_has_a_method_with_its_fields(kind: Any) -> N
     parameters = set(inspect.signature(getattr(bramble.Client, name)).parameters)
     options = bramble.WithOptions._fields[1:] if kind in WRAPPED else ()
     keeping = ["keep_lifetime"] if kind in REPLACING else []
-    assert parameters == {"self", *kind._fields, *options, *keeping, "lock", "idempotency_key"}
+    timing = ["time"] if kind is bramble.Append else []
+    assert parameters == {"self", *kind._fields, *options, *keeping, *timing, "lock", "idempotency_key"}
 
 
 def test_released_writes_keep_their_fields() -> None:

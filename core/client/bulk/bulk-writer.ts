@@ -9,7 +9,7 @@
 
 import { UsageError } from '../../base/errors.ts';
 import { BATCH_RECORDS_MAX } from '../../base/limits.ts';
-import type { Logger, Timer } from '../../base/ports.ts';
+import { type Logger, monotonicNow, type Timer } from '../../base/ports.ts';
 import type { TransactionWrite } from '../../state-machine/commands.ts';
 import { whenAborted } from '../callbacks.ts';
 import { checkWriteOptions } from '../data/fence.ts';
@@ -24,16 +24,22 @@ import type { FenceOptions, WriteOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import { explainFullTable } from '../recipes/steps.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
-import { isRefusal } from '../request/outcome.ts';
+import { isRefusal, needsNextVersion } from '../request/outcome.ts';
 import { OuterTokenError } from '../session/outer-token-error.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { makeRoom } from './abandoned-positions.ts';
+import { Backdating, CLOCK_STEP } from './backdating.ts';
 import type { BulkClient, BulkContext } from './context.ts';
-import { ImportPosition, type PositionChange, RECORD_BYTES_MAX_WITH_POSITION } from './import-position.ts';
+import {
+  ImportPosition,
+  NO_RECORDS,
+  type PositionChange,
+  RECORD_BYTES_MAX_WITH_POSITION,
+} from './import-position.ts';
 import { isForgotten, NumberedWrites } from './numbered-writes.ts';
 import { outlasting } from './outages.ts';
 import { OwnLock } from './own-lock.ts';
-import { RecordBuffer } from './record-buffer.ts';
+import { type Batch, RecordBuffer } from './record-buffer.ts';
 import type { AppendAllOptions, AppendAllResult, RecordSource } from './types.ts';
 
 /** How long an aborted call waits for the batch in flight, so that it rarely leaves records in doubt. */
@@ -44,6 +50,8 @@ const checkOptions = knownOptions<AppendAllOptions>('{ lock }', {
   lockPerBatch: 'switch',
   token: 'value',
   idempotencyKey: 'value',
+  backdate: 'switch',
+  onTimesDropped: 'value',
   signal: 'value',
   onBatch: 'value',
   onDoubt: 'value',
@@ -80,7 +88,8 @@ function checkArguments(log: string, records: RecordSource, options: AppendAllOp
     throw new UsageError(`${action}: pass a lock or a token, not both`);
   if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey, action);
   checkSignal(options.signal, action);
-  for (const name of ['onBatch', 'onDoubt', 'onOutage'] as const) checkFunction(options[name], name, action);
+  for (const name of ['onBatch', 'onDoubt', 'onOutage', 'onTimesDropped'] as const)
+    checkFunction(options[name], name, action);
 }
 
 class BulkWriter {
@@ -89,6 +98,10 @@ class BulkWriter {
   readonly #buffer: RecordBuffer;
   readonly #writes: NumberedWrites;
   readonly #lock: OwnLock | null;
+  readonly #backdating: Backdating;
+  /** Lowered after the refusal of a time, until that record is alone. The records before it are then in the log. */
+  #batchRecordsMax = BATCH_RECORDS_MAX;
+  #dropsTimes = false;
   #position: ImportPosition | null = null;
   readonly #result = { appended: 0, skipped: 0, resent: 0 };
   /** Skipped records whose checksum cannot be compared yet. */
@@ -107,6 +120,7 @@ class BulkWriter {
     this.#context = context;
     this.#options = options;
     this.#writes = new NumberedWrites(context);
+    this.#backdating = new Backdating(context);
     this.#lock = typeof lock === 'string' ? new OwnLock(context, lock, lockPerBatch === true) : null;
     this.#buffer = new RecordBuffer(records, context.client.clock, context.action);
   }
@@ -165,7 +179,7 @@ class BulkWriter {
 
   async #step(): Promise<void> {
     const position = this.#position;
-    position?.startAfreshIfOther(this.#buffer.peek(1)[0]);
+    position?.startAfreshIfOther(this.#buffer.peek(1));
     if (position !== null && position.skipCount > 0) return this.#skip(position);
     const batch = await this.#send().catch((error: unknown) => this.#recover(error));
     if (batch === null) return;
@@ -173,15 +187,16 @@ class BulkWriter {
     const forgottenCount = this.#forgottenCount;
     this.#buffer.drop(count);
     this.#forgottenCount = 0;
+    this.#batchRecordsMax = BATCH_RECORDS_MAX;
     // A slow callback must not keep the lock from other writers.
     await Promise.all([this.#lock?.appended(offset + count), this.#report(count, offset, forgottenCount)]);
   }
 
   async #skip(position: ImportPosition): Promise<void> {
-    const records = this.#buffer.peek(position.skipCount);
-    position.pass(records);
-    this.#buffer.drop(records.length);
-    this.#unverifiedCount += records.length;
+    const batch = this.#buffer.peek(position.skipCount);
+    position.pass(batch);
+    this.#buffer.drop(batch.records.length);
+    this.#unverifiedCount += batch.records.length;
     if (position.skipCount > 0) return;
     const count = this.#unverifiedCount;
     this.#unverifiedCount = 0;
@@ -201,32 +216,59 @@ class BulkWriter {
   /** Commits one transaction. Returns null if that has only changed the position. */
   async #send(): Promise<{ readonly count: number; readonly offset: number } | null> {
     const position = this.#position;
-    if (position?.isUnsaved) return this.#store(position, position.advance([]));
+    if (position?.isUnsaved) return this.#store(position, position.advance(NO_RECORDS));
+    const mayBackdate = this.#options.backdate === true && (await this.#backdating.prepare());
     const { lock, token } = this.#options;
     if (await this.#lock?.acquire(this.#forgottenCount > 0)) this.#forgottenCount = 0;
     const fence = this.#lock?.fence ?? ({ lock, token } as FenceOptions);
     await position?.checkLog();
-    const records = this.#buffer.peek(BATCH_RECORDS_MAX);
+    const batch = this.#buffer.peek(this.#batchRecordsMax);
+    const { records } = batch;
+    const times = await this.#givenTimes(batch);
     const first = records[0] as Uint8Array;
     if (position !== null && (position.announced !== null || first.length > RECORD_BYTES_MAX_WITH_POSITION))
-      return this.#sendAnnounced(position, first, fence);
-    const change = position?.advance(records);
+      return this.#sendAnnounced(position, times?.slice(0, 1), fence);
+    const change = position?.advance(batch);
     const positionSteps = change?.steps ?? [];
+    const readTimes = mayBackdate && times === undefined ? this.#backdating.readTimes(batch.readAts) : null;
+    const steps: TransactionWrite[] =
+      readTimes === null
+        ? [this.#appendStep(records, times)]
+        : [
+            { type: 'append-many', log: this.#context.log, records, times: readTimes, areReadTimes: true },
+            CLOCK_STEP,
+          ];
+    const sentAt = monotonicNow(this.#context.client.clock);
     this.#sentCount = records.length;
-    const results = await this.#writes.commit([...positionSteps, ...this.#appendSteps(records)], fence);
+    const results = await this.#writes.commit([...positionSteps, ...steps], fence);
+    if (readTimes === null) this.#backdating.committedWithoutReadTimes();
+    else this.#backdating.committed(sentAt, results.at(-1) as number, readTimes.at(-1) as number);
     if (position?.exists) this.#forgottenCount = 0;
     if (change !== undefined) position?.committed(change, results);
     return { count: records.length, offset: results[positionSteps.length] as number };
   }
 
-  async #sendAnnounced(position: ImportPosition, record: Uint8Array, fence: FenceOptions) {
+  /** The times to send with a batch, if it has any. */
+  async #givenTimes({ times }: Batch): Promise<Batch['times'] | undefined> {
+    const { onTimesDropped } = this.#options;
+    if (times.every((timeMs) => timeMs === null)) return undefined;
+    if (!onTimesDropped || this.#backdating.isAvailable || (await this.#backdating.prepare())) return times;
+    if (!this.#dropsTimes) onTimesDropped();
+    this.#dropsTimes = true;
+    return undefined;
+  }
+
+  /** An announced record is not backdated, because a rerun must send the same transaction. */
+  async #sendAnnounced(position: ImportPosition, times: Batch['times'] | undefined, fence: FenceOptions) {
     const { announced } = position;
+    const record = this.#buffer.peek(1);
     if (announced === null) return this.#announce(position, record);
     position.checkAnnounced(record);
     this.#sentCount = 1;
     try {
-      const [offset] = await this.#writes.commit(this.#appendSteps([record]), fence, announced);
-      position.pass([record]);
+      const [offset] = await this.#writes.commit([this.#appendStep(record.records, times)], fence, announced);
+      this.#backdating.committedWithoutReadTimes();
+      position.pass(record);
       return { count: 1, offset: offset as number };
     } catch (error) {
       if (!isForgotten(error)) throw error;
@@ -237,7 +279,7 @@ class BulkWriter {
     }
   }
 
-  async #announce(position: ImportPosition, record: Uint8Array): Promise<null> {
+  async #announce(position: ImportPosition, record: Batch): Promise<null> {
     return this.#store(position, position.announce(record, await this.#writes.reserve()));
   }
 
@@ -247,10 +289,11 @@ class BulkWriter {
     return null;
   }
 
-  #appendSteps(records: readonly Uint8Array[]): TransactionWrite[] {
+  #appendStep(records: Batch['records'], times: Batch['times'] | undefined): TransactionWrite {
     const { log } = this.#context;
-    if (records.length > 1) return [{ type: 'append-many', log, records }];
-    return records.map((data) => ({ type: 'append', log, data }));
+    if (times?.some((timeMs) => timeMs !== null)) return { type: 'append-many', log, records, times };
+    if (records.length > 1) return { type: 'append-many', log, records };
+    return { type: 'append', log, data: records[0] as Uint8Array };
   }
 
   /** Removes the cause of a refusal, so that the next step succeeds, or else throws it. */
@@ -258,7 +301,11 @@ class BulkWriter {
     if (isForgotten(error)) {
       this.#forgottenCount = this.#doubtCount;
       this.#writes.startOver();
-    } else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
+    } else if (isRefusal(error, 'bad-time') && this.#sentCount > 1)
+      this.#batchRecordsMax = Math.floor(this.#sentCount / 2);
+    // The cluster has been restored from a backup of an earlier version.
+    else if (needsNextVersion(error) && this.#backdating.isAvailable) this.#backdating.forget();
+    else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
     else if (
       this.#lock !== null &&
       isRefusal(error, 'token-not-current') &&

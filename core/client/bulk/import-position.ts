@@ -28,6 +28,7 @@ import {
 } from './abandoned-positions.ts';
 import { type BulkContext, readLogEnd } from './context.ts';
 import type { WriteNumber } from './numbered-writes.ts';
+import type { Batch } from './record-buffer.ts';
 
 export const POSITION_STEPS = 3;
 /** The steps have the key three times, and a value with an idempotency key in which each character may be escaped. */
@@ -39,6 +40,8 @@ interface Position {
   readonly checksum: number;
   /** The checksum of the first record alone. The position of a finished import is stored without it. */
   readonly first?: number | undefined;
+  /** The CRC-32 of the records' own times, each in eight bytes, big-endian. Absent if none has one. */
+  readonly times?: number | undefined;
 }
 
 interface StoredPosition extends Position {
@@ -49,6 +52,10 @@ interface StoredPosition extends Position {
   /** The announced record, with the checksum that includes it. */
   readonly next?: WriteNumber & { readonly checksum: number };
 }
+
+type Records = Pick<Batch, 'records' | 'times'>;
+
+export const NO_RECORDS: Records = { records: [], times: [] };
 
 const STORED_SHAPE = { key: 'string', log: 'string', count: 'number', checksum: 'number' } as const;
 const NEXT_SHAPE = { clientId: 'string', sequence: 'number', checksum: 'number' } as const;
@@ -142,25 +149,25 @@ export class ImportPosition {
     throw new RefusedError(message, CODES.notFound, 'no-such-log');
   }
 
-  /** Input that differs from its first record on replaces an abandoned position. `next` is the input's next record. */
-  startAfreshIfOther(next: Uint8Array | undefined): void {
+  /** Input that differs from its first record on replaces an abandoned position. `next` has the input's next record, if any. */
+  startAfreshIfOther(next: Records): void {
     if (!this.#isAbandoned || this.#own.count > 0) return;
-    if (next === undefined || this.#after([next]).first !== this.#stored.first)
+    if (next.records.length === 0 || this.#after(next).first !== this.#stored.first)
       this.#stored = { ...this.#run, ...this.#own };
   }
 
   /** Passes records that are in the log, and refuses them if another run has stored different ones. */
-  pass(records: readonly Uint8Array[]): void {
+  pass(records: Records): void {
     this.#own = this.#after(records);
     this.#verify();
   }
 
-  checkAnnounced(record: Uint8Array): void {
-    if (this.#after([record]).checksum !== this.#stored.next?.checksum) throw this.#otherInputError();
+  checkAnnounced(record: Records): void {
+    if (this.#after(record).checksum !== this.#stored.next?.checksum) throw this.#otherInputError();
   }
 
   checkEndOfInput(): void {
-    this.startAfreshIfOther(undefined);
+    this.startAfreshIfOther(NO_RECORDS);
     if (this.skipCount > 0 || this.announced !== null) throw this.#otherInputError();
   }
 
@@ -173,18 +180,18 @@ export class ImportPosition {
     await outlast(() => client.kv.put(this.#key, JSON.stringify(finished), options));
   }
 
-  advance(records: readonly Uint8Array[]): PositionChange {
+  advance(records: Records): PositionChange {
     return this.#change({ ...this.#run, ...this.#after(records) });
   }
 
-  announce(record: Uint8Array, number: WriteNumber): PositionChange {
-    const { checksum, first } = this.#after([record]);
+  announce(record: Records, number: WriteNumber): PositionChange {
+    const { checksum, first } = this.#after(record);
     return this.#change({ ...this.#run, ...this.#own, first, next: { ...number, checksum } });
   }
 
   committed({ stored }: PositionChange, results: readonly number[]): void {
     this.#stored = stored;
-    this.#own = { count: stored.count, checksum: stored.checksum, first: stored.first };
+    this.#own = { count: stored.count, checksum: stored.checksum, first: stored.first, times: stored.times };
     this.#isAbandoned = false;
     this.#revision = results[POSITION_STEPS - 1] as number;
   }
@@ -203,20 +210,29 @@ export class ImportPosition {
     return { steps, stored };
   }
 
-  #after(records: readonly Uint8Array[]): Position {
-    const length = new Uint8Array(4);
-    const view = new DataView(length.buffer);
-    let { checksum, first } = this.#own;
+  #after({ records, times: recordTimes }: Records): Position {
+    const time = new Uint8Array(8);
+    const length = time.subarray(0, 4);
+    const view = new DataView(time.buffer);
+    let { checksum, first, times } = this.#own;
     for (const record of records) {
       view.setUint32(0, record.length);
       checksum = crc32(record, crc32(length, checksum));
       first ??= checksum;
     }
-    return { count: this.#own.count + records.length, checksum, first };
+    for (const timeMs of recordTimes) {
+      if (timeMs === null) continue;
+      view.setBigUint64(0, BigInt(timeMs));
+      times = crc32(time, times ?? 0);
+    }
+    return { count: this.#own.count + records.length, checksum, first, times };
   }
 
   #verify(): void {
-    if (this.#own.count === this.#stored.count && this.#own.checksum !== this.#stored.checksum)
+    const { count, checksum, times } = this.#own;
+    // A position of release 0.16.0 has no times, even if its input had them.
+    const stored = { ...this.#stored, times: this.#stored.times ?? times };
+    if (count === stored.count && (checksum !== stored.checksum || times !== stored.times))
       throw this.#otherInputError();
   }
 

@@ -7,6 +7,7 @@
 import type { Reason } from '../../base/codes.ts';
 import { UnknownOutcomeError } from '../../base/errors.ts';
 import { CLIENT_ID_KEPT_MS } from '../../base/limits.ts';
+import { monotonicNow } from '../../base/ports.ts';
 import type { TransactionWrite } from '../../state-machine/commands.ts';
 import { performTransaction } from '../data/transaction.ts';
 import type { FenceOptions } from '../options/types.ts';
@@ -21,7 +22,7 @@ export interface WriteNumber {
 
 /** The state machine looks for a cached result first, so these refusals show that no attempt took effect. */
 const DECIDED_REASONS: readonly Reason[] = [
-  ...(['no-such-log', 'revision-differs', 'too-many-keys', 'values-full'] as const),
+  ...(['no-such-log', 'revision-differs', 'too-many-keys', 'values-full', 'bad-time'] as const),
   ...(['token-required', 'token-not-current', 'token-is-shared', 'not-guarded-by-this-lock'] as const),
 ];
 
@@ -117,7 +118,6 @@ export class NumberedWrites {
   }
 
   #now(): number {
-    const { clock } = this.#context.client;
-    return clock.now() + (clock.sleptMs?.() ?? 0);
+    return monotonicNow(this.#context.client.clock);
   }
 }

@@ -8,9 +8,9 @@
  */
 
 import { BATCH_RECORDS_MAX, BULK_BATCH_BYTES_MAX } from '../../base/limits.ts';
-import type { Clock } from '../../base/ports.ts';
-import { encodeRecord } from '../options/arguments.ts';
-import type { RecordSource } from './types.ts';
+import { type Clock, monotonicNow } from '../../base/ports.ts';
+import { encodeRecord, timeField } from '../options/arguments.ts';
+import type { NewRecord, RecordSource } from './types.ts';
 
 export const BUFFERED_RECORDS_MAX = 2 * BATCH_RECORDS_MAX;
 const BUFFERED_BYTES_MAX = 2 * BULK_BATCH_BYTES_MAX;
@@ -19,10 +19,21 @@ const BLOCK_BYTES = 65_536;
 /** A producer that never waits would otherwise delay its own records, and the renewals of locks. */
 const READING_MS_MAX = 10;
 
+/** Consecutive records. */
+export interface Batch {
+  readonly records: readonly Uint8Array[];
+  /** The time that the producer gave each record, or null. */
+  readonly times: readonly (number | null)[];
+  /** When each record was taken from the producer, by `monotonicNow`. */
+  readonly readAts: readonly number[];
+}
+
 export class RecordBuffer {
   readonly #clock: Clock;
   readonly #action: string;
   readonly #records: Uint8Array[] = [];
+  readonly #times: (number | null)[] = [];
+  readonly #readAts: number[] = [];
   #bytes = 0;
   #readCount = 0;
   #block = new Uint8Array(0);
@@ -37,7 +48,7 @@ export class RecordBuffer {
   constructor(source: RecordSource, clock: Clock, action: string) {
     this.#clock = clock;
     this.#action = action;
-    this.#pauseAt = clock.now() + READING_MS_MAX;
+    this.#pauseAt = monotonicNow(clock) + READING_MS_MAX;
     this.#read(source).then(
       () => this.#finish({}),
       (error: unknown) => this.#finish({ error }),
@@ -57,18 +68,23 @@ export class RecordBuffer {
   }
 
   /** The next batch, which stays in the buffer. A record that exceeds the size of a batch is alone. */
-  peek(countMax: number): Uint8Array[] {
+  peek(countMax: number): Batch {
     let [count, bytes] = [0, 0];
     for (const { length } of this.#records) {
       bytes += length;
       if (count === countMax || (count > 0 && bytes > BULK_BATCH_BYTES_MAX)) break;
       count += 1;
     }
-    return this.#records.slice(0, count);
+    return {
+      records: this.#records.slice(0, count),
+      times: this.#times.slice(0, count),
+      readAts: this.#readAts.slice(0, count),
+    };
   }
 
   drop(count: number): void {
     for (const { length } of this.#records.splice(0, count)) this.#bytes -= length;
+    for (const list of [this.#times, this.#readAts]) list.splice(0, count);
     this.#wakeReader?.();
   }
 
@@ -86,13 +102,19 @@ export class RecordBuffer {
   }
 
   /** Returns whether the reader may continue without a pause. */
-  #add(data: string | Uint8Array): boolean {
-    const bytes = encodeRecord(data, `${this.#action}: record ${++this.#readCount}`);
+  #add(record: string | Uint8Array | NewRecord): boolean {
+    const action = `${this.#action}: record ${++this.#readCount}`;
+    const isPlain = typeof record !== 'object' || record === null || !('data' in record);
+    const data = isPlain ? record : record.data;
+    const bytes = encodeRecord(data, action);
+    const now = monotonicNow(this.#clock);
+    this.#times.push(isPlain ? null : (timeField(record.time ?? undefined, action).timeMs ?? null));
+    this.#readAts.push(now);
     this.#records.push(bytes === data ? this.#copy(bytes) : bytes);
     this.#bytes += bytes.length;
     this.#wakeWriter?.();
     this.#wakeWriter = null;
-    return !this.#isFull && !this.#isClosed && this.#clock.now() < this.#pauseAt;
+    return !this.#isFull && !this.#isClosed && now < this.#pauseAt;
   }
 
   #copy(bytes: Uint8Array): Uint8Array {
@@ -115,7 +137,7 @@ export class RecordBuffer {
       await new Promise<void>((resolve) => (this.#wakeReader = resolve));
     // The writer sends the next batch first, so that reading overlaps with its commit.
     await this.#nextTurn();
-    this.#pauseAt = this.#clock.now() + READING_MS_MAX;
+    this.#pauseAt = monotonicNow(this.#clock) + READING_MS_MAX;
     return !this.#isClosed;
   }
 

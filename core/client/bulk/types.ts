@@ -3,8 +3,17 @@
 import type { Fence } from '../../state-machine/commands.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 
+/** A record for `client.appendAll`, with its time. A `LogRecord` is one too, so a copy of a log keeps its times. */
+export interface NewRecord {
+  /** The record's content. */
+  readonly data: string | Uint8Array;
+  /** As in {@link TimeOptions}. Null is the same as none. */
+  readonly time?: Date | number | null | undefined;
+}
+
 /** The records for `client.appendAll`, in order. A string is stored as UTF-8. */
-export type RecordSource = Iterable<string | Uint8Array> | AsyncIterable<string | Uint8Array>;
+export type RecordSource =
+  Iterable<string | Uint8Array | NewRecord> | AsyncIterable<string | Uint8Array | NewRecord>;
 
 /** The options of `client.appendAll`. */
 export interface AppendAllOptions {
@@ -24,6 +33,16 @@ export interface AppendAllOptions {
    * unless its input begins with those. After ten minutes, input with another first record starts afresh.
    */
   readonly idempotencyKey?: string | undefined;
+  /**
+   * If true, a record without a time that has waited for more than a second gets the time at which the call took it from
+   * the iterable, by the leader's clock. Below cluster version 7, this has no effect.
+   */
+  readonly backdate?: boolean | undefined;
+  /**
+   * Below cluster version 7, the call fails at the first record with a time. With this callback, it calls it once instead,
+   * and the records get the time of their append.
+   */
+  readonly onTimesDropped?: (() => void) | undefined;
   /** Ends the call, which rejects with the signal's reason. It first waits half a second for the batch in flight. */
   readonly signal?: AbortSignal | undefined;
   /** Called and awaited for each batch that is in the log, in order. If it throws, the call rejects with that error. */

@@ -15,9 +15,11 @@ import {
   checkSignal,
   encodeRecord,
   formatValue,
+  timeField,
 } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
+  AppendOptions,
   CreateLogOptions,
   KeepOptions,
   ListLogsOptions,
@@ -33,16 +35,19 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
+import { openAtLast } from './last-records.ts';
 import { listAll } from './listing.ts';
-import { LogPages, precedingName } from './log-pages.ts';
+import { LogPages, type Pages, precedingName } from './log-pages.ts';
 import { type LogRecord, memoryOf, RECORD_OVERHEAD_BYTES } from './log-record.ts';
+import { mergeByTime, type Page } from './merged-logs.ts';
 import { describeUntimed, type Period, parsePeriod } from './period.ts';
+import { ReversePages } from './reverse-pages.ts';
 
 /** The result of `client.read`. */
 export interface ReadResult {
-  /** The records, in offset order. */
+  /** The records, in offset order, or with `reverse` in descending order. */
   readonly records: readonly LogRecord[];
-  /** The offset after the last record read. Pass it as `from` to continue. */
+  /** The next offset to read. Pass it as `from` to continue. With `reverse`, it is -1 after the oldest record. */
   readonly next: number;
   /** Like `next`, but also identifies the log. A read from it fails if the log was deleted and recreated. */
   readonly cursor: string;
@@ -63,6 +68,18 @@ export interface ListedLog extends LogInfo {
   readonly firstTime?: Date;
   /** Likewise, the time of the last record. */
   readonly lastTime?: Date;
+}
+
+/** What the logs of one call of `tail` share. */
+interface Tail {
+  readonly options: TailOptions;
+  readonly signal: AbortSignal;
+  readonly period: Period | null;
+  readonly limit: number;
+  /** Runs a log's first read. */
+  readonly start: <T>(read: () => Promise<T>) => Promise<T>;
+  readonly isMerged: boolean;
+  isInOutage: boolean;
 }
 
 /** A batch ends with the record that brings it to this size. */
@@ -87,17 +104,19 @@ export class AppendLogs {
   async append(
     log: string,
     data: string | Uint8Array,
-    options: WriteOptions = {},
+    options: AppendOptions = {},
   ): Promise<{ readonly offset: number }> {
     const action = `Cannot append to "${log}"`;
     checkLogName(log, action);
     const bytes = encodeRecord(data, action);
     checkWriteOptions(options, CHECK_OPTIONS.append, action);
+    const time = timeField(options.time, action);
     const result = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
       type: 'append',
       log,
       data: bytes,
       fence,
+      ...time,
     }));
     return { offset: result.value };
   }
@@ -105,11 +124,11 @@ export class AppendLogs {
   async read(log: string, options: ReadOptions = {}): Promise<ReadResult> {
     const action = `Cannot read "${log}"`;
     CHECK_OPTIONS.read(options, action);
-    const { last, stale = false } = options;
+    const { last, stale = false, reverse = false } = options;
     checkLogName(log, action);
-    checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
+    checkStart(options, action);
     const period = parsePeriod(options, action);
-    const pages = await this.#pages(log, options, period, { stale });
+    const [pages] = (await this.#open([log], options, period, { stale })) as [Pages];
     const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, last ?? Number.POSITIVE_INFINITY);
     const records: LogRecord[] = [];
     let bytes = 0;
@@ -120,24 +139,26 @@ export class AppendLogs {
       const { next, count, cursor, untimed } = pages;
       if (options.limit === undefined) {
         // The first page fixes the end, or else a fast writer could keep the read from ever reaching it.
-        end = Math.min(end, count);
+        if (!reverse) end = Math.min(end, count);
         for (const record of page) bytes += memoryOf(record);
-        const pendingCount = period === null ? Math.max(0, Math.min(end - next, limit - records.length)) : 0;
+        const pendingCount =
+          period === null && !reverse ? Math.max(0, Math.min(end - next, limit - records.length)) : 0;
         checkReadSize(bytes + pendingCount * RECORD_OVERHEAD_BYTES, action);
       }
-      if (page.length === 0 || records.length >= limit || next >= Math.min(end, count))
+      if (page.length === 0 || records.length >= limit || next >= end || pages.isAtEnd)
         return { records, next, cursor, count, ...(untimed > 0 && { untimed }) };
     }
   }
 
-  async #pages(
-    log: string,
-    { from, last, onGap, onUntimed }: TailOptions,
+  /** Returns a reader for each log, at the position where the options begin. */
+  async #open(
+    logs: readonly string[],
+    { from, last, reverse, onGap, onUntimed }: TailOptions,
     period: Period | null,
     options: { readonly stale: boolean; readonly signal?: AbortSignal },
-  ): Promise<LogPages> {
-    const action = `Cannot read "${log}"`;
-    checkFunction(onGap, 'onGap', action);
+  ): Promise<Pages[]> {
+    const action = readAction(logs);
+    const reader = this.#reader;
     const selection = {
       period,
       onGap:
@@ -147,26 +168,39 @@ export class AppendLogs {
       countsUntimed: onUntimed !== undefined,
       wallClock: this.wallClock,
     };
-    if (last === undefined) return new LogPages(this.#reader, log, from, selection);
-    checkNonNegativeInteger(last, 'last', action);
-    if (from === undefined) return LogPages.fromLast(this.#reader, log, last, selection, options);
-    throw new UsageError(`${action}: from and last cannot be combined`);
+    if (reverse) return logs.map((log) => new ReversePages(reader, log, from, selection));
+    if (last === undefined) return logs.map((log) => new LogPages(reader, log, from, selection));
+    return openAtLast(reader, logs, last, selection, options);
   }
 
-  tail(log: string, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+  tail(
+    log: string | readonly string[],
+    options: TailOptions = {},
+  ): AsyncGenerator<LogRecord, void, undefined> {
     return cancellableIterator(options?.signal, (signal) => this.#tail(log, options, signal));
   }
 
   async *#tail(
-    log: string,
+    log: string | readonly string[],
     options: TailOptions,
     signal: AbortSignal,
   ): AsyncGenerator<LogRecord, void, undefined> {
-    for await (const { records } of this.#tailPages(log, options, signal)) {
-      for (const record of records) {
-        signal.throwIfAborted();
-        yield record;
+    const logs: readonly string[] = Array.isArray(log) ? [...new Set(log)] : [log];
+    const ended = new AbortController();
+    const pagesSignal = logs.length === 1 ? signal : AbortSignal.any([signal, ended.signal]);
+    try {
+      const { sources, limit } = await this.#sources(logs, options, pagesSignal);
+      const pages = sources.length === 1 ? sources[0] : mergeByTime(sources, options.reverse === true);
+      let count = 0;
+      for await (const { records } of pages ?? []) {
+        for (const record of records) {
+          signal.throwIfAborted();
+          yield record;
+          if (++count === limit) return;
+        }
       }
+    } finally {
+      if (logs.length > 1) ended.abort();
     }
   }
 
@@ -182,7 +216,8 @@ export class AppendLogs {
     let batch: LogRecord[] = [];
     let bytes = 0;
     try {
-      for await (const { records, isLast } of this.#tailPages(log, options, options.signal)) {
+      const { sources } = await this.#sources([log], options, options.signal);
+      for await (const { records, isLast } of sources[0] ?? []) {
         for (const record of records) {
           batch.push(record);
           bytes += memoryOf(record);
@@ -199,55 +234,72 @@ export class AppendLogs {
     }
   }
 
-  /** `isLast` is true if no further record is available at once. */
-  async *#tailPages(
-    log: string,
-    options: TailOptions,
-    signal: AbortSignal,
-  ): AsyncGenerator<{ readonly records: readonly LogRecord[]; readonly isLast: boolean }, void, undefined> {
-    const action = `Cannot read "${log}"`;
+  /** Validates the options of `tail`. Returns the pages of each log, and how many records of them all are wanted. */
+  async #sources(logs: readonly string[], options: TailOptions, signal: AbortSignal) {
+    const action = readAction(logs);
     CHECK_OPTIONS.tail(options, action);
-    const { follow = false, stale = false, onOutage } = options;
-    checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
-    let limit = options.limit ?? Number.POSITIVE_INFINITY;
+    const { follow = false, stale = false, reverse = false, onOutage } = options;
+    checkStart(options, action);
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
     checkFunction(options.onUntimed, 'onUntimed', action);
-    checkLogName(log, action);
+    if (logs.length === 0) throw new UsageError('Cannot read: the list of logs is empty');
+    for (const log of logs) checkLogName(log, action);
+    if (follow && reverse) throw new UsageError(`${action}: follow and reverse cannot be combined`);
+    if (logs.length > 1 && options.from !== undefined)
+      throw new UsageError(`${action}: from is a position in one log; for several, use since or last`);
     const period = parsePeriod(options, action);
-    const outlastsOutages = follow && onOutage !== undefined;
     const start = <T>(read: () => Promise<T>): Promise<T> =>
-      outlastsOutages ? this.#startup.run(read, { signal, onOutage }) : read();
-    const pages = await start(() => this.#pages(log, options, period, { stale, signal }));
+      follow && onOutage !== undefined ? this.#startup.run(read, { signal, onOutage }) : read();
+    const readers = await start(() => this.#open(logs, options, period, { stale, signal }));
+    const limit = Math.min(
+      options.limit ?? Number.POSITIVE_INFINITY,
+      (reverse ? options.last : null) ?? Number.POSITIVE_INFINITY,
+    );
+    const tail = { options, signal, period, limit, start, isMerged: logs.length > 1, isInOutage: false };
+    return { sources: readers.map((pages, at) => this.#tailPages(logs[at] as string, pages, tail)), limit };
+  }
+
+  async *#tailPages(log: string, pages: Pages, tail: Tail): AsyncGenerator<Page, void, undefined> {
+    const { options, signal, period, start, isMerged } = tail;
+    const { follow = false, stale = false, onOutage } = options;
+    let { limit } = tail;
     let hasResponded = options.last !== undefined;
-    let isInOutage = false;
+    // With `onOutage` the first request is not a long poll, so that a wrong address or encryption key is reported
+    // quickly. Nor may a merge wait for a log before it knows that the log is quiet.
+    let mayWait = !isMerged && (hasResponded || onOutage === undefined);
+    let end = Number.POSITIVE_INFINITY;
     for (;;) {
-      // With `onOutage` the first request is not a long poll, so that a wrong address or encryption key is reported
-      // quickly.
-      const mayWait = follow && limit > 0 && (hasResponded || onOutage === undefined);
       const remainingMs = Math.max(0, (period?.untilMs ?? Number.POSITIVE_INFINITY) - this.wallClock());
-      const waitMs = mayWait ? Math.min(LONG_POLL_MS_DEFAULT, Math.ceil(remainingMs)) : 0;
+      const waitMs =
+        follow && limit > 0 && mayWait ? Math.min(LONG_POLL_MS_DEFAULT, Math.ceil(remainingMs)) : 0;
       const read = () => pages.page({ limit, stale, waitMs, signal });
       let records: LogRecord[];
       try {
         records = await (hasResponded ? read() : start(read));
       } catch (error) {
-        if (!outlastsOutages || !hasResponded || !(error instanceof UnreachableError)) throw error;
-        if (!isInOutage) await awaitNotification(onOutage(error), this.#reader.clock);
-        isInOutage = true;
+        if (!follow || onOutage === undefined || !hasResponded || !(error instanceof UnreachableError))
+          throw error;
+        const isNews = !tail.isInOutage;
+        tail.isInOutage = true;
+        if (isNews) await awaitNotification(onOutage(error), this.#reader.clock);
         continue;
       }
       hasResponded = true;
-      isInOutage = false;
+      tail.isInOutage = false;
       if (pages.untimed > 0) await this.#reportUntimed(log, pages, options);
+      // A fast writer must not keep a merge from reaching its end.
+      if (isMerged && !follow && !options.reverse) end = Math.min(end, pages.count);
+      if (pages.next > end) records = records.filter(({ offset }) => offset < end);
       limit -= records.length;
-      const isLast = limit === 0 || pages.next >= pages.count;
+      const isLast = limit === 0 || pages.isAtEnd || pages.next >= end;
+      mayWait = isLast || !isMerged;
       yield { records, isLast };
       if (limit === 0 || (isLast && (!follow || remainingMs === 0))) return;
     }
   }
 
-  async #reportUntimed(log: string, pages: LogPages, { onUntimed }: TailOptions): Promise<void> {
+  async #reportUntimed(log: string, pages: Pages, { onUntimed }: TailOptions): Promise<void> {
     const count = pages.untimed;
     pages.untimed = 0;
     if (onUntimed === undefined)
@@ -366,6 +418,18 @@ export class AppendLogs {
       return null;
     }
   }
+}
+
+const readAction = (logs: readonly string[]): string =>
+  `Cannot read ${logs.map((log) => `"${log}"`).join(', ')}`;
+
+/** Validates the options that select the first record. */
+function checkStart({ from, last, limit, onGap }: ReadOptions, action: string): void {
+  checkNonNegativeInteger(limit ?? 0, 'limit', action);
+  checkFunction(onGap, 'onGap', action);
+  if (last === undefined) return;
+  checkNonNegativeInteger(last, 'last', action);
+  if (from !== undefined) throw new UsageError(`${action}: from and last cannot be combined`);
 }
 
 function parseRetention(keep: KeepOptions, action: string): Retention {

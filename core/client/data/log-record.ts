@@ -63,8 +63,8 @@ export class LogRecord {
   }
 
   /**
-   * When the record was appended, by the leader's clock. That clock may have been wrong, so a later record can have an
-   * earlier time. Null for a record from before cluster version 6.
+   * The time that the record's writer gave it, or else that of its append, by the leader's clock. A later record can have
+   * an earlier time. Null for a record from before cluster version 6.
    */
   get time(): Date | null {
     const { times, end } = this.#origin;

@@ -1,9 +1,9 @@
 /** The period of a read by time. */
 
-import { type RefusedError, UsageError } from '../../base/errors.ts';
+import type { RefusedError } from '../../base/errors.ts';
 import { RECORD_TIME_MS_MAX } from '../../base/limits.ts';
 import type { Retention } from '../../state-machine/commands.ts';
-import { formatValue } from '../options/arguments.ts';
+import { parseTime } from '../options/arguments.ts';
 import type { PeriodOptions } from '../options/types.ts';
 import { refusalForGap } from '../recipes/gap-errors.ts';
 
@@ -13,16 +13,9 @@ export interface Period {
   readonly untilMs?: number;
 }
 
-/** As milliseconds, these are in the first months of 1970. As seconds, they are the years 2001 to 2286. */
-const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
-
 /** Returns null if the options have no bound. */
-export function parsePeriod(
-  { since, until, last }: PeriodOptions & { readonly last?: number | undefined },
-  action: string,
-): Period | null {
+export function parsePeriod({ since, until }: PeriodOptions, action: string): Period | null {
   if (since === undefined && until === undefined) return null;
-  if (last !== undefined) throw new UsageError(`${action}: last cannot be combined with since or until`);
   return {
     ...(since !== undefined && { sinceMs: parseBound(since, 'since', action) }),
     ...(until !== undefined && { untilMs: parseBound(until, 'until', action) }),
@@ -31,17 +24,7 @@ export function parsePeriod(
 
 /** The times of records are whole milliseconds in a limited range, so this rounding changes no result. */
 export function parseBound(time: Date | number, label: string, action: string): number {
-  const timeMs = time instanceof Date ? time.getTime() : time;
-  if (typeof timeMs !== 'number' || Number.isNaN(timeMs))
-    throw new UsageError(
-      `${action}: ${label} is ${formatValue(time)}, neither a valid Date nor milliseconds since 1970`,
-      'bad-range',
-    );
-  if (typeof time === 'number' && isInSeconds(time))
-    throw new UsageError(
-      `${action}: ${label} is ${time}, which as milliseconds is in 1970; multiply seconds by 1,000, or pass a Date`,
-      'bad-range',
-    );
+  const timeMs = parseTime(time, label, action, 'bad-range');
   return Math.min(Math.max(0, Math.ceil(timeMs)), RECORD_TIME_MS_MAX + 1);
 }
 

@@ -56,6 +56,7 @@ const FIELD_CHECKS: { readonly [F in Field]: FieldCheck<F> | null } = {
   bound: null,
   keepLifetime: null,
   data: null,
+  time: null,
 };
 
 /** The steps of one write, and the index of the step whose result the caller receives. */
@@ -128,15 +129,21 @@ export function performTransaction(
 /** Joins each run of appends to one log into one step. */
 function joinAppends(steps: readonly TransactionWrite[]): TransactionWrite[] {
   const joined: TransactionWrite[] = [];
-  let records: Uint8Array[] = [];
+  let [records, times]: [Uint8Array[], (number | null)[]] = [[], []];
   for (const step of steps) {
+    if (step.type !== 'append') {
+      joined.push(step);
+      continue;
+    }
     const last = joined.at(-1);
-    if (step.type !== 'append') joined.push(step);
-    else if (last?.type === 'append-many' && last.log === step.log) records.push(step.data);
-    else {
-      records = [step.data];
+    if (last?.type !== 'append-many' || last.log !== step.log) {
+      [records, times] = [[], []];
       joined.push({ type: 'append-many', log: step.log, records });
     }
+    records.push(step.data);
+    times.push(step.timeMs ?? null);
+    if (step.timeMs !== undefined)
+      joined.splice(-1, 1, { type: 'append-many', log: step.log, records, times });
   }
   return joined;
 }

@@ -4,6 +4,7 @@
  */
 
 import { utf8 } from '../../base/bytes.ts';
+import type { Reason } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import { excerpt } from '../../base/excerpt.ts';
 import {
@@ -14,6 +15,7 @@ import {
   NAME_PATTERN,
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
+  RECORD_TIME_MS_MAX,
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
@@ -158,4 +160,35 @@ export function encodeRecord(data: string | Uint8Array, action: string): Uint8Ar
     );
   }
   return bytes;
+}
+
+/** As milliseconds, these are in the first months of 1970. As seconds, they are the years 2001 to 2286. */
+const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
+
+/** Converts a Date or a number to milliseconds since 1970. */
+export function parseTime(time: Date | number, label: string, action: string, reason: Reason): number {
+  const timeMs = time instanceof Date ? time.getTime() : time;
+  if (typeof timeMs !== 'number' || Number.isNaN(timeMs))
+    throw new UsageError(
+      `${action}: ${label} is ${formatValue(time)}, neither a valid Date nor milliseconds since 1970`,
+      reason,
+    );
+  if (typeof time === 'number' && isInSeconds(time))
+    throw new UsageError(
+      `${action}: ${label} is ${time}, which as milliseconds is in 1970; multiply seconds by 1,000, or pass a Date`,
+      reason,
+    );
+  return timeMs;
+}
+
+/** Validates the time that a writer gives its record, and returns it as the field of an append. */
+export function timeField(time: Date | number | undefined, action: string): { readonly timeMs?: number } {
+  if (time === undefined) return {};
+  const timeMs = Math.floor(parseTime(time, 'time', action, 'bad-time'));
+  if (timeMs >= 0 && timeMs <= RECORD_TIME_MS_MAX) return { timeMs };
+  const text = new Date(timeMs).toJSON() ?? timeMs;
+  throw new UsageError(
+    `${action}: the time ${text} is ${timeMs < 0 ? 'before 1970' : 'after 9999'}`,
+    'bad-time',
+  );
 }

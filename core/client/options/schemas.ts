@@ -2,6 +2,7 @@
 
 import type { ReenterOptions, ReleaseOptions } from '../lock/lock-handle.ts';
 import type {
+  AppendOptions,
   CreateLogOptions,
   KeepOptions,
   LeaseOptions,
@@ -67,16 +68,21 @@ export const CHECK_OPTIONS = {
   write: knownOptions<WriteOptions>(
     '{ lock }',
     WRITE_OPTIONS,
-    withReason(Object.keys(PUT_OPTIONS), 'belongs in the individual write'),
+    withReason([...Object.keys(PUT_OPTIONS), 'time'], 'belongs in the individual write'),
   ),
-  append: knownOptions<WriteOptions>('{ lock }', WRITE_OPTIONS, {
-    ifRevision: VERBS.append.misplaced.ifRevision,
-  }),
+  append: knownOptions<AppendOptions>(
+    '{ lock }',
+    { ...WRITE_OPTIONS, time: 'value' },
+    {
+      ifRevision: VERBS.append.misplaced.ifRevision,
+    },
+  ),
   read: knownOptions<ReadOptions>('{ from: 0, limit: 10 }', {
     from: 'value',
     since: 'value',
     until: 'value',
     onGap: 'value',
+    reverse: 'switch',
     last: 'value',
     limit: 'value',
     stale: 'value',
@@ -87,6 +93,7 @@ export const CHECK_OPTIONS = {
     until: 'value',
     onGap: 'value',
     onUntimed: 'value',
+    reverse: 'switch',
     last: 'value',
     limit: 'value',
     stale: 'value',

@@ -3,8 +3,9 @@
 import type { RefusedError, UnreachableError } from '../../base/errors.ts';
 import type { Fence, LockMode } from '../../state-machine/commands.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
+import type { TimeOptions } from './verbs.ts';
 
-export type { PutOptions, ReplaceOptions, RevisionOptions, Write } from './verbs.ts';
+export type { PutOptions, ReplaceOptions, RevisionOptions, TimeOptions, Write } from './verbs.ts';
 
 /** The options of `client.lock`. */
 export interface LockOptions {
@@ -99,6 +100,9 @@ export interface FenceOptions {
 /** The options of every write. */
 export interface WriteOptions extends FenceOptions, OnceOptions {}
 
+/** The options of `client.append`. */
+export interface AppendOptions extends WriteOptions, TimeOptions {}
+
 /** Identifies on whose behalf a write is made. */
 export interface SenderOptions {
   /**
@@ -191,8 +195,7 @@ export type From = number | string;
 
 /**
  * Limits a read to the records with `since` ≤ time < `until`. They are returned in the order of their offsets, which may
- * have gaps. Each bound is a Date, or milliseconds since 1970; a number that can only be seconds is refused. Cannot be combined with
- * `last`.
+ * have gaps. Each bound is a Date, or milliseconds since 1970; a number that can only be seconds is refused.
  */
 export interface PeriodOptions {
   /**
@@ -208,7 +211,12 @@ export interface PeriodOptions {
 export interface ReadOptions extends PeriodOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
-  /** Reads the last `last` records. Cannot be combined with `from`. */
+  /**
+   * If true, reads in descending order: from the log's end, from the offset `from`, or from the record before the cursor
+   * `from`. The read ends at the oldest record that is still retained.
+   */
+  readonly reverse?: boolean | undefined;
+  /** Reads the last `last` records of the log, or of the period. Cannot be combined with `from`. */
   readonly last?: number | undefined;
   /**
    * The maximum number of records to return. Without it, the read returns all, or fails with `bad-size` if they exceed
@@ -225,8 +233,11 @@ export interface ReadOptions extends PeriodOptions {
 export interface TailOptions extends PeriodOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
+  /** As for `client.read`. Cannot be combined with `follow`. */
+  readonly reverse?: boolean | undefined;
   /**
-   * Starts with the last `last` records. With 0 and `follow`, yields only new records. Cannot be combined with `from`.
+   * Starts with the last `last` records of the log, or of the period. With 0 and `follow`, yields only new records. Cannot
+   * be combined with `from`.
    */
   readonly last?: number | undefined;
   /** Ends the iteration after this many records. */
@@ -240,7 +251,7 @@ export interface TailOptions extends PeriodOptions {
   /** As for `client.read`. A follower that falls behind the log's retention may meet several gaps. */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
   /**
-   * Called before the first record, if a read by time skips `count` records that have no time and may be in its period.
+   * Called before the first record, or in reverse after the last, if a read by time skips `count` records that have no time and may be in its period.
    * Without this callback, they are a gap if the read has `since`, and otherwise the client emits a warning.
    */
   readonly onUntimed?: ((count: number) => void) | undefined;

@@ -5,7 +5,7 @@
 
 import type { Reason } from '../../base/codes.ts';
 import type { LifetimeChoice, TransactionWrite } from '../../state-machine/commands.ts';
-import { encodeRecord } from './arguments.ts';
+import { encodeRecord, timeField } from './arguments.ts';
 
 /** Makes a write conditional on the key's revision. */
 export interface RevisionOptions {
@@ -36,8 +36,17 @@ export interface ReplaceOptions extends PutOptions {
   readonly keepLifetime?: boolean | undefined;
 }
 
+/** Gives a record its time. */
+export interface TimeOptions {
+  /**
+   * The record's time, as a Date or in milliseconds since 1970; by default, the leader's clock. A time before 1970, or
+   * more than an hour ahead of that clock, is refused with `bad-time`. Needs cluster version 7.
+   */
+  readonly time?: Date | number | undefined;
+}
+
 /** The fields that a write can have. Its verb determines which apply. */
-export interface WriteFields extends ReplaceOptions {
+export interface WriteFields extends ReplaceOptions, TimeOptions {
   /** The key's new value. */
   readonly value: string;
   /** The value that the key must have; with null, the key must be absent. */
@@ -145,11 +154,16 @@ export const VERBS = {
     target: 'log',
     action: 'append to',
     required: ['data'],
-    optional: [],
+    optional: ['time'],
     misplaced: { ...ONLY_FOR_CAS, ifRevision: 'is for keys; a log has no revision' },
     result: 'offset',
     negative: [],
-    step: (log, { data }, action) => ({ type: 'append', log, data: encodeRecord(data, action) }),
+    step: (log, { data, time }, action) => ({
+      type: 'append',
+      log,
+      data: encodeRecord(data, action),
+      ...timeField(time, action),
+    }),
   },
 } as const satisfies Readonly<Record<string, VerbRow>>;
 

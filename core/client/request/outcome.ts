@@ -118,6 +118,7 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
   'lease-of-another-lock': ({ lock }) => `the lease belongs to lock "${lock}"`,
   'bad-size': `a record has ${RECORD_BYTES_MIN} to ${RECORD_BYTES_MAX} bytes`,
   'bad-range': 'the offset is beyond the end of the log',
+  'bad-time': 'a record’s time is more than an hour ahead of the leader’s clock',
   'too-many-logs': `the limit of ${LOGS_MAX} logs is reached; delete one first`,
   'too-many-keys': `the limit of ${KEYS_MAX} keys is reached; delete one first`,
   'too-many-grants': 'too many locks are held or waited for',

@@ -104,7 +104,8 @@ export class Session implements AppendSender {
 
   /** Whether `gather` accepts an append. */
   mayGather(append: Append): boolean {
-    return !this.#options.isSequential && GatheredAppends.isSmall(append);
+    // The leader may refuse one record's time, which must not fail its neighbours.
+    return !this.#options.isSequential && append.timeMs === undefined && GatheredAppends.isSmall(append);
   }
 
   /** Begins an append that may share a transaction with its neighbours. */

@@ -4,12 +4,16 @@
  */
 
 import { utf8 } from '../../../core/base/bytes.ts';
+import { WRITERS_TIMES_VERSION } from '../../../core/base/cluster-version.ts';
 import { LockLostError } from '../../../core/base/errors.ts';
 import { BATCH_RECORDS_MAX, BATCH_WRITES_MAX, RECORD_BYTES_MAX } from '../../../core/base/limits.ts';
-import type { AppendAllOptions } from '../../../core/client/bulk/types.ts';
+import type { AppendAllOptions, NewRecord } from '../../../core/client/bulk/types.ts';
+import type { LogRecord } from '../../../core/client/data/log-record.ts';
 import { isRefusal } from '../../../core/client/request/outcome.ts';
+import { mismatch } from '../history.ts';
 import { eventually } from '../liveness.ts';
 import { collect, type User } from '../user.ts';
+import { drawTime } from './record-times.ts';
 
 export const IMPORT_LOG = 'imported';
 const LOCK = 'import';
@@ -20,6 +24,9 @@ export class Import {
   readonly #fence: (typeof FENCES)[number];
   readonly #idempotencyKey: string | undefined;
   readonly #records: readonly string[];
+  /** The time of the first record, if the import gives times. Otherwise it backdates the records that wait. */
+  readonly #firstMs: number | null;
+  #hasDroppedTimes = false;
   /** The offsets that the writer has reported, by the record's index. */
   readonly #offsets = new Map<number, number>();
   #confirmedCount = 0;
@@ -36,6 +43,7 @@ export class Import {
     this.#records = Array.from({ length: count }, (_, at) =>
       `${life.name} ${at}`.padEnd(at === largestAt ? RECORD_BYTES_MAX : 0, '.'),
     );
+    this.#firstMs = count === 40 ? drawTime(user) : null;
   }
 
   /** An import with an idempotency key runs again until it is complete, and sometimes once more. */
@@ -74,6 +82,8 @@ export class Import {
         ...fence,
         signal,
         idempotencyKey: this.#idempotencyKey,
+        backdate: this.#firstMs === null,
+        onTimesDropped: () => (this.#hasDroppedTimes = true),
         onOutage: (error) => log?.(`${life.name} waits: ${error.message}`),
         onBatch: ({ index, count: size, offset }) => {
           if (index !== count) fail(`${life.name}: a batch begins at ${index}, not at ${count}`);
@@ -103,15 +113,37 @@ export class Import {
   }
 
   /** Each run pauses at other records, and so forms other batches. */
-  async *#input(): AsyncGenerator<string | Uint8Array> {
+  async *#input(): AsyncGenerator<string | Uint8Array | NewRecord> {
     const { prng, clock } = this.#user;
-    for (const record of this.#records) {
+    for (const [at, record] of this.#records.entries()) {
       if (prng.chance(4 / this.#records.length)) {
         await clock.pause(prng.pick([1, 5, 100]));
         this.#user.onCall(false);
       }
-      yield prng.chance(0.5) ? record : utf8(record);
+      const data = prng.chance(0.5) ? record : utf8(record);
+      yield this.#firstMs === null ? data : { data, time: this.#timeAt(at) };
     }
+  }
+
+  #timeAt(index: number): number {
+    return Math.max(0, (this.#firstMs ?? 0) - (index % 3) * 1_000);
+  }
+
+  checkTimes(records: readonly LogRecord[]): string | null {
+    const { life, workload } = this.#user;
+    const times = records
+      .filter(({ text }) => text?.startsWith(`${life.name} `))
+      .map(({ time }) => Number(time));
+    if (this.#hasDroppedTimes)
+      return workload.plan.version < WRITERS_TIMES_VERSION ? null : `${life.name} has dropped its times`;
+    if (this.#firstMs !== null)
+      return mismatch(
+        times.map((_, at) => this.#timeAt(at)),
+        times,
+      );
+    const isSorted = times.every((timeMs, at) => timeMs >= (times[at - 1] ?? 0));
+    const mayDecrease = !workload.cluster.hasRightClocks || this.#runs > 1;
+    return isSorted || mayDecrease ? null : `the times of ${life.name} decrease`;
   }
 
   /** Returns what is wrong with this import's part of the log, or null. `isExclusive`: all writers use the lock. */
@@ -138,7 +170,8 @@ export async function checkImports(auditor: User, imports: readonly Import[]): P
   const call = await eventually(auditor, () =>
     auditor.call(['tail', IMPORT_LOG], () => collect(auditor.client.tail(IMPORT_LOG))),
   );
-  const texts = call.type === 'ok' ? call.value.map(({ text }) => text ?? '') : [];
+  const records = call.type === 'ok' ? call.value : [];
+  const texts = records.map(({ text }) => text ?? '');
   const isExclusive = imports.every(({ usesLock }) => usesLock);
-  for (const each of imports) auditor.check(call, each.check(texts, isExclusive));
+  for (const each of imports) auditor.check(call, each.check(texts, isExclusive) ?? each.checkTimes(records));
 }

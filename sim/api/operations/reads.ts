@@ -11,6 +11,7 @@ import { abbreviate, mismatch } from '../history.ts';
 import { latestStart, type Model } from '../model.ts';
 import { type Call, collect, type User } from '../user.ts';
 import { type IssuedValues, KEYS, LOGS } from '../workload.ts';
+import { givenTimeProblem } from './record-times.ts';
 
 const PREFIXES = ['', '', 'dir/', 'a', 'none'];
 
@@ -382,6 +383,7 @@ function checkRead(
   }
   if (call.type !== 'ok' && first === undefined) return;
   const texts = records.map(({ text }) => text);
+  user.check(call, givenTimeProblem(records));
   user.check(
     call,
     records.every(({ offset }, at) => offset === (from ?? first?.offset ?? 0) + at)

@@ -44,7 +44,7 @@ export function singleWrite({ workload, prng }: User, operation: Write): Request
       const { offset } = await client.append(
         operation.append,
         isBinary ? utf8(operation.data as string) : operation.data,
-        options,
+        { ...options, time: operation.time },
       );
       workload.lastSeenOffsets.set(operation.append, offset);
       return offset;

@@ -19,6 +19,7 @@ import {
   useRestrictedKey,
 } from './operator.ts';
 import { get, list, listLogs, page, read, readByTime, snapshot, tail, watch } from './reads.ts';
+import { appendTooLate, appendWithTimes, readBackwards, readMerged } from './record-times.ts';
 import * as requests from './requests.ts';
 import { readTrimmedPeriod } from './trimmed-periods.ts';
 import * as writes from './writes.ts';
@@ -59,6 +60,12 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['logs', 1, readByTime],
   ['logs', 2, readTrimmedPeriod],
   ['logs', 1, listLogs],
+  ['record-times', 12, appendWithTimes],
+  ['record-times', 1, appendTooLate],
+  ['record-times', 4, readBackwards],
+  ['record-times', 3, readMerged],
+  ['record-times', 2, readByTime],
+  ['record-times', 2, readTrimmedPeriod],
   ['retention', 1, writeOperation((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
   ['idempotency', 3, writes.retry],
   ['client-ids', 2, writes.newClientId],

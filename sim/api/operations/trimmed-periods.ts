@@ -56,7 +56,12 @@ export async function readTrimmedPeriod(user: User): Promise<void> {
     if ((await startOf()) !== start) return null;
     if (retry === null) return `the log is not complete since the time in: ${gap.message}`;
     const isExact = version >= TIME_BOUNDS_VERSION && start === last.offset + 1;
-    return isExact && since > timeOf(last) ? `no trimmed record is in the period, but: ${gap.message}` : null;
+    // With writers' times, a record that was trimmed earlier may have the latest time.
+    const isKnown = !workload.has('record-times') || records[0]?.offset === 0;
+    const latestMs = Math.max(...records.filter(({ offset }) => offset <= last.offset).map(timeOf));
+    return isExact && isKnown && since > latestMs
+      ? `no trimmed record is in the period, but: ${gap.message}`
+      : null;
   };
   const call = await user.call(['read since', log, since], run, REFUSALS);
   if (call.type === 'ok') user.check(call, call.value);

@@ -11,7 +11,7 @@ const PUT = ['WriteOptions', 'PutOptions'];
 
 /** The interfaces of each call's options. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'client.append': WRITE,
+  'client.append': ['AppendOptions'],
   'client.appendAll': ['AppendAllOptions'],
   'client.write': WRITE,
   'client.read': ['ReadOptions'],

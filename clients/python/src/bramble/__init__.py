@@ -30,10 +30,21 @@ from ._base._errors import (
 )
 from ._base._results import Change, Entry, Fence, Holder, LockInfo, LogInfo, Record, Waiter
 from ._client import Client
-from ._data._transaction import Add, Append, CompareAndSwap, Delete, KeepLifetime, Put, Touch, WithOptions, Write
+from ._data._transaction import (
+    Add,
+    Append,
+    CompareAndSwap,
+    Delete,
+    KeepLifetime,
+    Put,
+    Touch,
+    WithOptions,
+    WithTime,
+    Write,
+)
 from ._locks._lock import AsyncLock, Lock
 from ._locks._semaphore import AsyncSemaphore, Semaphore
-from ._recipes._bulk_writer import AppendAllResult, AppendedBatch, RecordsInDoubt
+from ._recipes._bulk_writer import AppendAllResult, AppendedBatch, NewRecord, RecordsInDoubt
 from ._recipes._consumer_run import AsyncConsumerContext, ConsumerContext
 from ._recipes._consumers import ConsumerInfo
 from ._recipes._elections import AsyncLeadership, ElectionState, Leader, Leadership
@@ -86,6 +97,7 @@ __all__ = [
     "LockLost",
     "LockTimeout",
     "LogInfo",
+    "NewRecord",
     "NotFound",
     "OutcomeUnknown",
     "ParkedJob",
@@ -104,6 +116,7 @@ __all__ = [
     "Unavailable",
     "Waiter",
     "WithOptions",
+    "WithTime",
     "WorkContext",
     "WorkerInfo",
     "Write",

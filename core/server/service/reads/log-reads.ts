@@ -3,16 +3,22 @@
 import { critical } from '../../../base/assert.ts';
 import { DamagedRecordsError } from '../../../base/errors.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX, PAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../../../base/limits.ts';
-import { pageHead, type RecordPage } from '../../../base/record-page.ts';
+import type { RecordPage } from '../../../base/record-page.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { TimeSpan } from '../../../state-machine/image.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { LogTimes, RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
-import { findByTime, isIn } from './time-search.ts';
+import { readSelected } from './selected-records.ts';
+import { countUntimed, findByTime } from './time-search.ts';
 
 export type ReadLogBody = Extract<RequestBody, { type: 'read-log' }>;
 export type Records = Extract<ResponseBody, { type: 'records' }>;
+
+const WHOLE_LOG: TimeSpan = { from: 0, minMs: 0, maxMs: 0, isSorted: true };
+
+export const isByTime = ({ sinceMs, untilMs }: ReadLogBody): boolean =>
+  sinceMs !== undefined || untilMs !== undefined;
 
 export const pageRecords = ({ limit }: ReadLogBody): number => Math.min(Math.max(1, limit), PAGE_RECORDS_MAX);
 
@@ -32,24 +38,46 @@ export async function readPage(
   }
 }
 
-/** Reads the first consecutive records in the request's period. There may be none even before the log's end. */
-export async function readPeriod(
+export type SelectedPage = RecordPage & Pick<Records, 'from' | 'untimed' | 'next' | 'skips'>;
+
+/** Reads a page of a period, or in reverse. It may be empty even if more records follow. */
+export async function readSelection(
   storage: Storage,
-  { log, spans }: { readonly log: LogInfo; readonly spans: readonly TimeSpan[] },
+  machine: Machine,
+  log: LogInfo,
   body: ReadLogBody,
-): Promise<Pick<Records, 'from' | 'untimed'> & RecordPage> {
+): Promise<SelectedPage> {
+  const isReverse = body.order === 'reverse';
   const period = { sinceMs: body.sinceMs ?? 0, untilMs: body.untilMs ?? Number.POSITIVE_INFINITY };
-  const readTimes = (from: number, to: number) => storage.readTimes(log.id, { from, to });
-  const { offset, isMatch, untimed } = await findByTime(
-    { count: log.count, spans, readTimes },
-    body.from,
-    period,
-  );
-  const found = { from: offset, ...(untimed > 0 && { untimed }) };
-  if (!isMatch) return { ...found, records: [], times: [] };
-  const page = await readPage(storage, log, offset, body);
-  const end = page.times.findIndex((timeMs) => !isIn(period, timeMs));
-  return { ...found, ...(end < 0 ? page : pageHead(page, end)) };
+  const timed = {
+    count: log.count,
+    // Without a period, the records that have no time count too.
+    spans: isByTime(body) ? machine.recordTimes.spans(log.name) : [WHOLE_LOG],
+    earlierMs: machine.recordTimes.earlierMs(log.name),
+    readTimes: (from: number, to: number) => storage.readTimes(log.id, { from, to }),
+  };
+  const range = isReverse
+    ? { from: log.start, to: Math.min(body.from, log.count) }
+    : { from: body.from, to: log.count };
+  const limit = Math.min(pageRecords(body), 2 * Math.ceil((PAGE_BYTES_MAX * log.count) / log.bytes) || 1);
+  const untimed = isReverse ? 0 : await countUntimed(timed, body.from, period);
+  const found = await findByTime(timed, { ...range, period, limit, isReverse });
+  const [first = found.next] = found.offsets;
+  // A client of the previous release takes the records to be consecutive.
+  const wanted = body.order ? found.offsets : found.offsets.filter((offset, at) => offset === first + at);
+  const page = await readSelected(storage, log, body.limit === 0 ? [] : wanted);
+  const offsets = wanted.slice(0, page.records.length);
+  if (isReverse) offsets.reverse();
+  const unread = found.offsets[offsets.length];
+  const next = unread === undefined ? found.next : unread + Number(isReverse);
+  const skips = offsets.slice(1).map((offset, at) => offset - (offsets[at] as number) - 1);
+  return {
+    ...page,
+    from: offsets[0] ?? first,
+    ...(untimed > 0 && { untimed }),
+    ...(body.order && { next: isReverse && next <= log.start ? 0 : next }),
+    ...(skips.some(Boolean) && { skips }),
+  };
 }
 
 /** The times of the first and the last retained record of those logs whose last record has one. */

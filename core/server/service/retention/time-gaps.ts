@@ -9,11 +9,14 @@
  * when the records arrived. That is known in cluster time, and converted with this server's wall clock at each read, so
  * a clock that was wrong at the trim leaves no trace.
  *
+ * In a log with writers' times, a record's time says nothing about the records before it, and may be ahead of its arrival.
+ * Without a stored bound, the index of times gives one (state-machine/record-times.ts).
+ *
  * Invariant: if the clocks were right, no record of the gap has a time at or after the bound.
  */
 
 import { TIME_BOUNDS_VERSION } from '../../../base/cluster-version.ts';
-import { LOGS_MAX, RECORD_TIME_MS_MAX } from '../../../base/limits.ts';
+import { LOGS_MAX, RECORD_TIME_AHEAD_MS_MAX, RECORD_TIME_MS_MAX } from '../../../base/limits.ts';
 import type { Command, Effects, LogInfo, Operation } from '../../../state-machine/commands.ts';
 import type { TimeSpan } from '../../../state-machine/image.ts';
 import type { Storage } from '../../../storage/interface.ts';
@@ -28,6 +31,8 @@ const SKEW_MS_MAX = 1_000;
 const ROUNDING_MS = 2;
 /** Limits the lookups for clients' trims that are in flight, and those of one call of `missingBounds`. */
 const LOOKUPS_MAX = 256;
+/** The latest time among more records of an unsorted span than these is taken to be that of the whole span. */
+const SCANNED_RECORDS_MAX = 65_536;
 
 export interface TimeGapsOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'version'>;
@@ -37,8 +42,8 @@ export interface TimeGapsOptions {
   readonly wallClock: () => number;
 }
 
-/** The records [from, to) of one span. */
-type Piece = TimeSpan & { readonly to: number };
+/** The records [from, to) of one span, and whether they reach its end. */
+type Piece = TimeSpan & { readonly to: number; readonly isAtEnd: boolean };
 
 export class TimeGaps {
   readonly #options: TimeGapsOptions;
@@ -95,7 +100,7 @@ export class TimeGaps {
     try {
       const times = await Promise.all([
         ...(this.endOf(current) === 0 ? [] : [this.#latest(current, nowMs).then(({ latestMs }) => latestMs)]),
-        ...pieces.map(({ isSorted, to, maxMs }) => (isSorted ? this.#timeOf(log, to - 1) : maxMs)),
+        ...pieces.map((piece) => this.#latestOf(log, piece)),
       ]);
       return {
         type: 'bound-times',
@@ -152,8 +157,10 @@ export class TimeGaps {
   /** The latest time that a record of the gap may have. All state is read before the first `await`. */
   async #latest(log: LogInfo, nowMs: number): Promise<{ latestMs: number; isEstimate: boolean }> {
     const stored = this.#options.replica.machine.timeBound(log.name);
-    const arrivalMs = Math.ceil(nowMs - this.#ageMs(log, stored?.timeMs)) + ROUNDING_MS;
-    const later = this.#pieces(log, log.count);
+    const hasWritersTimes = this.#options.replica.machine.recordTimes.earlierMs(log.name) !== undefined;
+    const aheadMs = hasWritersTimes ? RECORD_TIME_AHEAD_MS_MAX : 0;
+    const arrivalMs = Math.ceil(nowMs - this.#ageMs(log, stored?.timeMs)) + aheadMs + ROUNDING_MS;
+    const later = hasWritersTimes ? [] : this.#pieces(log, log.count);
     let latestMs = stored?.latestMs ?? (await this.#infer(log));
     if (nowMs < SET_CLOCK_MS_MIN) return { latestMs, isEstimate: false };
     // A time in the future says nothing, but the gap arrived before each later record.
@@ -178,13 +185,23 @@ export class TimeGaps {
   }
 
   /** The latest time of a gap that has no stored bound. */
-  #infer(log: LogInfo): Promise<number> | number {
+  async #infer(log: LogInfo): Promise<number> {
     const [next] = this.#pieces(log, log.count);
-    const [first] = this.#options.replica.machine.recordTimes.spans(log.name);
+    const { recordTimes } = this.#options.replica.machine;
+    const [first] = recordTimes.spans(log.name);
     if (first === undefined) return RECORD_TIME_MS_MAX;
+    const earlierMs = recordTimes.earlierMs(log.name);
+    if (earlierMs !== undefined && first.from >= log.start) return earlierMs;
     // The last span remains if all records are trimmed. In an unsorted one, a trimmed record may have its latest time.
     const needsSpan = next === undefined || (!first.isSorted && first.from < next.from);
-    return needsSpan ? first.maxMs : this.#timeOf(log, next.from);
+    return Math.max(earlierMs ?? 0, needsSpan ? first.maxMs : await this.#timeOf(log, next.from));
+  }
+
+  /** The latest time of a piece. It may be that of a trimmed record of the span, which is in the gap too. */
+  async #latestOf(log: LogInfo, { from, to, isAtEnd, isSorted, maxMs }: Piece): Promise<number> {
+    if (isSorted && !isAtEnd) return this.#timeOf(log, to - 1);
+    if (isAtEnd || to - from > SCANNED_RECORDS_MAX) return maxMs;
+    return (await this.#options.storage.readTimes(log.id, { from, to })).reduce((a, b) => Math.max(a, b));
   }
 
   /** The retained parts of the log's spans, below the offset `end`. */
@@ -195,6 +212,7 @@ export class TimeGaps {
         ...span,
         from: Math.max(span.from, log.start),
         to: Math.min(spans[at + 1]?.from ?? end, end),
+        isAtEnd: (spans[at + 1]?.from ?? log.count) <= end,
       }))
       .filter(({ from, to }) => from < to);
   }

@@ -17,7 +17,7 @@ import type { Machine } from '../../../state-machine/machine.ts';
 import { auditedAction } from '../../../wire/audited.ts';
 import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
 import type { Crypto } from '../../../wire/seal.ts';
-import { appends, locksFreedBy, needsTime } from '../../../wire/traits.ts';
+import { locksFreedBy, needsTime, needsWallClock } from '../../../wire/traits.ts';
 import type { Counters } from '../../counters.ts';
 import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
@@ -207,7 +207,7 @@ export class Operations {
       unresponsive,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, hasAgeLimit) ? { timeMs: this.#options.time.now() } : {}),
-      ...(appends(operation) ? { wallMs: this.#wallMs() } : {}),
+      ...(needsWallClock(operation) ? { wallMs: this.#wallMs() } : {}),
     };
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);

@@ -69,8 +69,8 @@ class _RecordFields(NamedTuple):
 class Record(_WithAttributes, _RecordFields):
     """A record of a log. To resume after it, pass `id` to `follow` as `after`, which fails if the log was recreated.
 
-    `time` is when it was appended, in UTC by the leader's clock, or None for a record from before cluster version 6.
-    It is not an item of the tuple, but `repr`, `_asdict` and `_replace` keep it.
+    `time` is in UTC: the one that its writer gave it, or else the leader's clock at its append. It is None for a record
+    from before cluster version 6. It is not an item of the tuple, but `repr`, `_asdict` and `_replace` keep it.
     """
 
     _attributes = ("time",)

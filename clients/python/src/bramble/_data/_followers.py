@@ -31,8 +31,6 @@ class LogFollower:
     ) -> None:
         if last is not None and start is not None:
             raise ValueError("give last or start, not both")
-        if last is not None and period and any(period.values()):
-            raise ValueError("last cannot be combined with since or until")
         self._operations = operations
         self._log = log
         self._start = start
@@ -46,14 +44,15 @@ class LogFollower:
     async def next(self) -> Record:
         if self._last is not None and self._last >= 0:
             # The start becomes an id. Otherwise a reconnect before the first record would skip what came between.
-            read_start = functools.partial(self._operations._id_before, self._log, self._last)
-            self.stream.last_id = await self.stream.through_outages(read_start)
+            query = {"as": "jsonl", "limit": 0, "last": self._last, **self._period}
+            read_start = functools.partial(self._operations._read_page, self._log, query, self._on_gap)
+            self.stream.last_id, _ = await self.stream.through_outages(read_start)
             self._last = None
         while True:
             try:
                 event = await self.stream.next()
             except Error as error:
-                await self._operations._pass_gap(error, self._on_gap, ("trimmed-away", "records-lost"))
+                await self._operations._pass_gap(error, self._on_gap)
                 await self._skip_gap(error)
                 continue
             if event.name == "message" and event.data:

@@ -12,7 +12,7 @@ from typing import Any
 
 from .._base._arguments import body_of, duration_of, has_dot_segment, instant_of, path_of, with_query
 from .._base._callbacks import complete_call
-from .._base._errors import Error, NotFound, own_problem
+from .._base._errors import Error, NotFound, own_problem, refusal
 from .._base._results import (
     Entry,
     Fence,
@@ -156,10 +156,21 @@ class Operations(KeyWrites):
         await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log", lock)
 
     async def append(
-        self, log: str, data: str | bytes, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+        self,
+        log: str,
+        data: str | bytes,
+        lock: BaseLock | Fence | None = None,
+        *,
+        time: datetime | None = None,
+        idempotency_key: str | None = None,
     ) -> int:
-        """Appends one record and returns its offset."""
-        request = Request("POST", path_of("logs", log), {}, body_of(data, "data"))
+        """Appends one record and returns its offset.
+
+        time: the record's time, instead of the leader's clock. A datetime without a time zone is in local time. It must
+        not be before 1970, or more than an hour ahead of the leader's clock. Needs cluster version 7.
+        """
+        target = with_query(path_of("logs", log), {"time": instant_of(time, "time")})
+        request = Request("POST", target, {}, body_of(data, "data"))
         return int(await self._write(request, "offset", lock, idempotency_key))
 
     async def read(
@@ -171,6 +182,7 @@ class Operations(KeyWrites):
         last: int | None = None,
         since: datetime | None = None,
         until: datetime | None = None,
+        reverse: bool = False,
         stale: bool = False,
         on_gap: Callable[[Error], object] | None = None,
     ) -> list[Record]:
@@ -179,11 +191,12 @@ class Operations(KeyWrites):
         The list holds them all, so pass `limit` for a large log, or use `follow`, which holds only a few.
 
         since, until: only the records with since ≤ time < until, in the order of their offsets. A datetime without a
-        time zone is in local time. They cannot be combined with `last`. If trimmed or untimed records may lie after
-        `since`, the read raises `trimmed-away`, and names the time from which the log is complete.
-        on_gap: called with that error, or with that of a trimmed `start`. The read then begins with the oldest record.
+        time zone is in local time. `last` then counts the records of the period. If trimmed or untimed records may lie
+        after `since`, the read raises `trimmed-away`, and names the time from which the log is complete.
+        reverse: read in descending order, from the last record or from `start`.
+        on_gap: called with that error, with that of a trimmed `start`, or with `records-lost`. The read skips the gap.
         """
-        query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
+        query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "reverse": bool(reverse), "stale": stale}
         return (await self._read_page(log, {**query, **period_of(since, until)}, on_gap))[1]
 
     async def _read_page(
@@ -191,20 +204,20 @@ class Operations(KeyWrites):
     ) -> tuple[str, list[Record]]:
         """The id after which the records follow, and the records."""
 
-        def parse(response: Response) -> tuple[str, list[Record]]:
+        def parse(response: Response) -> tuple[str, list[Record], list[Error]]:
             if "bramble-untimed" in response.headers:
                 warn_of_untimed(log, int(response.headers["bramble-untimed"]))
-            return response.headers["bramble-after"], _records_of(response)
+            return response.headers["bramble-after"], *_records_of(response)
 
-        try:
-            return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), parse)
-        except Error as error:
-            await self._pass_gap(error, on_gap, ("trimmed-away",))
-        return await self._read_page(log, {**query, "skip-gaps": True})
+        target = with_query(path_of("logs", log), {**query, "report-gaps": on_gap is not None})
+        after, records, gaps = await self._gateways.send(Request("GET", target), parse)
+        for gap in gaps:
+            await self._pass_gap(gap, on_gap)
+        return after, records
 
-    async def _pass_gap(self, error: Error, on_gap: Callable[[Error], object] | None, reasons: tuple[str, ...]) -> None:
+    async def _pass_gap(self, error: Error, on_gap: Callable[[Error], object] | None) -> None:
         """Raises the error, unless it is about a gap that the caller accepts."""
-        if on_gap is None or error.reason not in reasons:
+        if on_gap is None or error.reason not in ("trimmed-away", "records-lost"):
             raise error
         await complete_call(isinstance(self._gateways.runtime, AsyncioRuntime), on_gap, on_gap(error))
 
@@ -259,10 +272,16 @@ def _entry_of(response: Response) -> Entry:
     return Entry(response.body.decode("utf-8"), int(response.headers["etag"].split('"')[1]))
 
 
-def _records_of(response: Response) -> list[Record]:
+def _records_of(response: Response) -> tuple[list[Record], list[Error]]:
+    """The records, and the gaps that the read has skipped."""
     identity = response.headers["bramble-after"].partition("@")[2]
-    entries = map(json.loads, io.BytesIO(response.body))
-    return [record_from(entry, f"{entry['offset']}@{identity}") for entry in entries]
+    records, gaps = [], []
+    for entry in map(json.loads, io.BytesIO(response.body)):
+        if "gap" in entry:
+            gaps.append(refusal(entry["gap"]))
+        else:
+            records.append(record_from(entry, f"{entry['offset']}@{identity}"))
+    return records, gaps
 
 
 def _objects_of(response: Response) -> list[Mapping[str, Any]]:

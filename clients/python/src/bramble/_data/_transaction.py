@@ -8,9 +8,19 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Iterable
+from datetime import datetime
 from typing import Any, NamedTuple, get_args
 
-from .._base._arguments import body_of, condition_of, duration_of, has_dot_segment, milliseconds_of, path_of, with_query
+from .._base._arguments import (
+    body_of,
+    condition_of,
+    duration_of,
+    has_dot_segment,
+    instant_of,
+    milliseconds_of,
+    path_of,
+    with_query,
+)
 from .._base._errors import Error, LockLost
 from .._base._results import Fence
 from .._http._gateways import Gateways, Request
@@ -81,7 +91,14 @@ class Append(NamedTuple):
     data: str | bytes
 
 
-Write = Put | Delete | CompareAndSwap | Add | Touch | Append | WithOptions | KeepLifetime
+class WithTime(NamedTuple):
+    """Gives an `Append` the `time` of `Client.append`, as in `WithTime(Append("readings", "21.5"), measured_at)`."""
+
+    write: Append
+    time: datetime
+
+
+Write = Put | Delete | CompareAndSwap | Add | Touch | Append | WithOptions | KeepLifetime | WithTime
 
 
 def transaction_body(writes: Iterable[Write]) -> bytes:
@@ -116,6 +133,10 @@ def _write_json(write: Write) -> dict[str, object]:
     if isinstance(write, Append):
         data = base64.b64encode(body_of(write.data, "data")).decode("ascii")
         return {"append": write.log, "data": data, "encoding": "base64"}
+    if isinstance(write, WithTime):
+        if not isinstance(write.write, Append):
+            raise TypeError(f"WithTime takes an Append, not {type(write.write).__name__}")
+        return {**_write_json(write.write), **_given(time=instant_of(write.time, "time"))}
     *names, last = (kind.__name__ for kind in get_args(Write))
     raise TypeError(f"a write must be {', '.join(names)} or {last}, not {type(write).__name__}")
 

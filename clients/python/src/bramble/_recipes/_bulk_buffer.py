@@ -4,12 +4,19 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from datetime import datetime
 
 from .._base._runtime import Flag, Runtime
 
 RECORD_BYTES_MAX = 1_048_576
 _BULK_BATCH_BYTES_MAX = RECORD_BYTES_MAX // 4
 _BUFFERED_RECORDS_MAX = 2048
+
+
+class TimedBytes(bytes):
+    """A record whose writer has given it a time."""
+
+    time: datetime
 
 
 class RecordBuffer:

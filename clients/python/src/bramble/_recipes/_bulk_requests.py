@@ -22,7 +22,7 @@ from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps
 
 # The cluster looks for a cached result first, so these refusals show that no attempt took effect.
 _DECIDED_REASONS = (
-    *("no-such-log", "revision-differs", "too-many-keys", "values-full"),
+    *("no-such-log", "revision-differs", "too-many-keys", "values-full", "bad-time"),
     *("token-required", "token-not-current", "token-is-shared", "not-guarded-by-this-lock"),
 )
 

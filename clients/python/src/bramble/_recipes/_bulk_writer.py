@@ -10,22 +10,23 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import AsyncIterable, Callable, Iterable, Sequence
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from .._base._arguments import body_of, path_of
 from .._base._callbacks import complete_call
 from .._base._errors import Error, OutcomeUnknown, own_problem
 from .._base._interrupts import StopSignal, check_stop, is_from_signal_handler
-from .._base._results import Fence
+from .._base._results import Fence, Record
 from .._base._runtime import anyio_shield, now
-from .._data._transaction import Append, Put
+from .._data._transaction import Append, Put, WithTime
 from .._data._writer import ID_ENDED
 from .._locks._lock import BaseLock
 from ._abandoned_positions import make_room, sweep_positions
-from ._bulk_buffer import RECORD_BYTES_MAX, RecordBuffer
+from ._bulk_buffer import RECORD_BYTES_MAX, RecordBuffer, TimedBytes
 from ._bulk_lock import BulkLock
 from ._bulk_requests import BulkRequests
-from ._import_position import POSITION_STEPS, RECORD_BYTES_MAX_WITH_POSITION, ImportPosition
+from ._import_position import POSITION_STEPS, RECORD_BYTES_MAX_WITH_POSITION, UNIX_EPOCH, ImportPosition
 from ._recipe_steps import RecipeSteps, lacks_room
 
 # A transaction may be this long if its appends are consecutive.
@@ -34,6 +35,16 @@ _BATCH_RECORDS_MAX = 1024
 _INTERRUPT_WAIT_S = 1.0
 # An input that never waits would otherwise block the event loop, and with it its own records.
 _READING_MAX_S = 0.01
+
+
+class NewRecord(NamedTuple):
+    """A record for `append_all`, with the `time` of `append`. A `Record` works too, so a copy keeps its times."""
+
+    data: str | bytes
+    time: datetime | None
+
+
+_Input = str | bytes | NewRecord | Record
 
 
 class AppendedBatch(NamedTuple):
@@ -68,7 +79,7 @@ class BulkAppends(RecipeSteps):
     async def append_all(
         self,
         log: str,
-        records: Iterable[str | bytes] | AsyncIterable[str | bytes],
+        records: Iterable[_Input] | AsyncIterable[_Input],
         lock: BaseLock | Fence | str | None = None,
         *,
         lock_per_batch: bool = False,
@@ -82,7 +93,7 @@ class BulkAppends(RecipeSteps):
         It sends a record as soon as it can, together with any others that are available, and reads at most 2,048
         records or 512 KiB ahead. It waits out outages and overload. If it raises, the batches that `on_batch` has
         reported stay in the log. An error of the cluster is raised once the iterable yields or ends. AsyncClient
-        also takes an asynchronous iterable.
+        also takes an asynchronous iterable. To give a record its time, yield a `NewRecord`.
 
         lock: a held lock, or the name of one that the call acquires and holds until its end. If the call loses that,
         it acquires it again, and raises LockLost only if another client has appended in between.
@@ -134,13 +145,15 @@ class _BulkWriter:
         self._unverified_count = 0
         #: The records of the transaction that is being committed.
         self._sent_count = 0
+        #: Lowered after the refusal of a time, until that record is alone. The records before it are then in the log.
+        self._count_max = _BATCH_RECORDS_MAX
         #: The records at the head of the buffer whose outcome the servers have forgotten.
         self._forgotten_count = 0
         #: True once the call has raised. A late response must then not reach the caller.
         self._has_failed = False
 
     async def run(
-        self, records: Iterable[str | bytes] | AsyncIterable[str | bytes], idempotency_key: str | None
+        self, records: Iterable[_Input] | AsyncIterable[_Input], idempotency_key: str | None
     ) -> AppendAllResult:
         self._runtime.spawn(self._write_all(idempotency_key), f"bramble append {self._requests.log}")
         try:
@@ -183,7 +196,7 @@ class _BulkWriter:
 
     # The caller's side. It iterates, because an iterable such as a database cursor may be bound to its thread.
 
-    async def _read(self, records: Iterable[str | bytes] | AsyncIterable[str | bytes]) -> None:
+    async def _read(self, records: Iterable[_Input] | AsyncIterable[_Input]) -> None:
         try:
             if isinstance(records, AsyncIterable) and self._requests.steps._is_asyncio:
                 async for data in records:
@@ -199,15 +212,26 @@ class _BulkWriter:
             self._input_error = error  # The records before it are still appended.
         self._buffer.end()
 
-    def _add(self, data: str | bytes) -> bool:
+    def _add(self, item: _Input) -> bool:
         """Returns whether reading may continue without a pause."""
         self._read_count += 1
+        data, time = (item.data, item.time) if isinstance(item, (NewRecord, Record)) else (item, None)
         record = body_of(data, f"record {self._read_count}")
         if not 1 <= len(record) <= RECORD_BYTES_MAX:
             detail = f"record {self._read_count}: a record has 1 to {RECORD_BYTES_MAX} bytes, not {len(record)}"
             raise Error(own_problem("bad-size", f"{self._requests.action}: {detail}", 400))
-        self._buffer.add(record)
+        self._buffer.add(record if time is None else self._timed(record, time))
         return not self._buffer.is_full and not self._buffer.is_closed and now() < self._pause_at
+
+    def _timed(self, record: bytes, time: datetime) -> TimedBytes:
+        if not isinstance(time, datetime):
+            raise TypeError(f"the time of record {self._read_count} must be a datetime, not {type(time).__name__}")
+        timed = TimedBytes(record)
+        timed.time = time.astimezone(UTC)
+        if timed.time < UNIX_EPOCH:
+            detail = f"{self._requests.action}: record {self._read_count}: the time {time} is before 1970"
+            raise Error(own_problem("bad-time", detail, 400))
+        return timed
 
     async def _pause(self) -> bool:
         await self._buffer.wait_for_room()
@@ -256,6 +280,7 @@ class _BulkWriter:
         if batch is None:
             return None
         count, offset = batch
+        self._count_max = _BATCH_RECORDS_MAX
         self._buffer.drop(count)
         try:
             # A slow callback must not keep the lock from other writers.
@@ -296,10 +321,10 @@ class _BulkWriter:
                 self._forgotten_count = 0
             lock = lock.fence
         if position is None:
-            records = self._buffer.peek(_BATCH_RECORDS_MAX)
+            records = self._buffer.peek(self._count_max)
             return len(records), (await self._requests.commit(self._appends(records), lock))[0]
         await position.check_log()
-        records = self._buffer.peek(_BATCH_RECORDS_MAX - POSITION_STEPS)
+        records = self._buffer.peek(min(self._count_max, _BATCH_RECORDS_MAX - POSITION_STEPS))
         if position.announced is not None or len(records[0]) > RECORD_BYTES_MAX_WITH_POSITION:
             return await self._send_announced(position, records[0], lock)
         put = position.advance(records)
@@ -331,15 +356,20 @@ class _BulkWriter:
         position.committed(put, (await self._requests.commit([put]))[0])
         self._requests.confirm()
 
-    def _appends(self, records: Sequence[bytes]) -> list[Append]:
+    def _appends(self, records: Sequence[bytes]) -> list[Append | WithTime]:
         self._sent_count = len(records)
-        return [Append(self._requests.log, record) for record in records]
+        log = self._requests.log
+        return [
+            WithTime(Append(log, one), one.time) if isinstance(one, TimedBytes) else Append(log, one) for one in records
+        ]
 
     async def _recover(self, error: Error) -> None:
         """Removes the cause of a refusal, so that the next step succeeds, or else raises it."""
         if error.reason in ID_ENDED:
             self._forgotten_count = self._doubt_count
             self._requests.start_over()
+        elif error.reason == "bad-time" and self._sent_count > 1:
+            self._count_max = self._sent_count // 2
         elif self._position is not None and error.reason == "revision-differs":
             await self._position.load()
         elif isinstance(self._lock, BulkLock) and error.reason == "token-not-current":

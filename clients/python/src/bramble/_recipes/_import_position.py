@@ -13,17 +13,19 @@ import contextlib
 import json
 import zlib
 from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from .._base._errors import Error, NotFound, own_problem
 from .._base._runtime import Flag
 from .._data._transaction import Put
 from ._abandoned_positions import FINISHED_TTL_S, IMPORTS_PREFIX, POSITION_RENEWAL_S, UNFINISHED_TTL_S, is_abandoned
-from ._bulk_buffer import RECORD_BYTES_MAX
+from ._bulk_buffer import RECORD_BYTES_MAX, TimedBytes
 from ._bulk_requests import BulkRequests, WriteNumber
 
 POSITION_STEPS = 3
 RECORD_BYTES_MAX_WITH_POSITION = RECORD_BYTES_MAX - 2048
+UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def _position_ttl(position: dict[str, Any]) -> float:
@@ -109,7 +111,11 @@ class ImportPosition:
     def pass_records(self, records: Sequence[bytes]) -> None:
         """Passes records that are in the log, and refuses them if another run has stored different ones."""
         self._own = self._after(records)
-        if self.skip_count == 0 and self._own["checksum"] != self._stored["checksum"]:
+        # A position of release 0.16.0 has no times, even if its input had them.
+        is_other = any(
+            self._own.get(name) != self._stored[name] for name in ("checksum", "times") if name in self._stored
+        )
+        if self.skip_count == 0 and is_other:
             raise self._other_input_error()
 
     def check_announced(self, record: bytes) -> None:
@@ -124,7 +130,7 @@ class ImportPosition:
     async def finish(self) -> None:
         """Begins the ten minutes of a finished import. Its records are in the log, whatever becomes of this."""
         if "first" in self._stored:
-            put = self._put({name: self._stored[name] for name in ("log", "count", "checksum")})
+            put = self._put(self._fields("log", "count", "checksum", "times"))
             with contextlib.suppress(Error):
                 await self._requests.send(lambda: self._requests.steps.transaction([put]))
 
@@ -138,8 +144,11 @@ class ImportPosition:
 
     def committed(self, put: Put, revision: int) -> None:
         self._stored, self.revision = json.loads(put.value), revision
-        self._own = {name: self._stored[name] for name in ("count", "checksum", "first")}
+        self._own = self._fields("count", "checksum", "first", "times")
         self._is_abandoned = False
+
+    def _fields(self, *names: str) -> dict[str, Any]:
+        return {name: self._stored[name] for name in names if name in self._stored}
 
     def _put(self, fields: dict[str, Any]) -> Put:
         return Put(self._key, json.dumps({**self._run, **fields}), self.revision, ttl=_position_ttl(fields))
@@ -149,6 +158,9 @@ class ImportPosition:
         for record in records:
             after["checksum"] = zlib.crc32(record, zlib.crc32(len(record).to_bytes(4, "big"), after["checksum"]))
             after.setdefault("first", after["checksum"])
+            if isinstance(record, TimedBytes):
+                time_ms = (record.time - UNIX_EPOCH) // timedelta(milliseconds=1)
+                after["times"] = zlib.crc32(time_ms.to_bytes(8, "big"), after.get("times", 0))
         return after
 
     def _other_input_error(self) -> Error:
