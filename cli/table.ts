@@ -2,7 +2,7 @@
 
 import type { Command } from '../host/parsing/command.ts';
 import { APPEND } from './commands/append.ts';
-import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE } from './commands/auto-backup.ts';
+import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE, AUTO_BACKUP_RUN } from './commands/auto-backup.ts';
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { BENCH } from './commands/bench.ts';
 import { BY_HAND_COMMANDS } from './commands/by-hand.ts';
@@ -106,6 +106,7 @@ export const COMMANDS: readonly Command[] = [
   RESTORE,
   AUTO_BACKUP_ENABLE,
   AUTO_BACKUP_DISABLE,
+  AUTO_BACKUP_RUN,
   CLUSTER_VERSION_SHOW,
   CLUSTER_VERSION_RAISE,
   MEMBERS_LIST,

@@ -1,4 +1,4 @@
-/** `bramble auto-backup enable` and `disable` configure a node's backup timer. */
+/** `bramble auto-backup enable` and `disable` configure a node's backup timer, whose service runs `auto-backup run`. */
 
 import type { Command, Flag } from '../../host/parsing/command.ts';
 import { JSON_FLAG, QUIET_FLAG } from '../../host/parsing/flags.ts';
@@ -23,7 +23,7 @@ const SETTING_FLAGS: readonly Flag[] = [
     name: 'keep',
     type: 'integer',
     placeholder: 'N',
-    help: 'how many backups to keep, here and at the destination (initially 7)',
+    help: 'how many scheduled backups to keep, here and at the destination (initially 7)',
   },
   {
     name: 'folder',
@@ -76,4 +76,17 @@ export const AUTO_BACKUP_DISABLE: Command = {
   exitNotes: ['1 systemd refused.'],
   examples: ['sudo bramble auto-backup disable'],
   run: async (context) => (await import('../../node-manager/backup/automatic.ts')).disableCommand(context),
+};
+
+export const AUTO_BACKUP_RUN: Command = {
+  ...AUTO_BACKUP,
+  words: ['auto-backup', 'run'],
+  hidden: true,
+  summary: 'Take, verify and copy one automatic backup, and delete the expired ones',
+  details: ['bramble-backup.service runs this command. FILE has the settings.'],
+  positionals: [{ name: 'FILE' }],
+  flags: [],
+  exitNotes: ['1 the backup or its copy failed.'],
+  examples: ['bramble auto-backup run /etc/bramble/backup.json'],
+  run: async (context) => (await import('../../node-manager/backup/run-command.ts')).runCommand(context),
 };

@@ -1,5 +1,5 @@
 // The contents of the Debian package: the binary and its aliases, the systemd units, users, kernel settings,
-// the backup script, man pages and shell completions.
+// man pages and shell completions.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,8 +14,6 @@ import { type Entry, TIMESTAMP } from './tar.ts';
 
 export const DEBIAN_NAMES: Readonly<Record<Architecture, string>> = { arm64: 'arm64', x64: 'amd64' };
 
-const BACKUP = '../ansible/roles/bramble/files';
-
 /** Maps files, relative to deploy/, to their paths on the node. */
 const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble.service': 'usr/lib/systemd/system/bramble.service',
@@ -28,9 +26,8 @@ const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble-members.service': 'usr/lib/systemd/system/bramble-members.service',
   'systemd/bramble-move.service': 'usr/lib/systemd/system/bramble-move.service',
   'systemd/bramble-backup-retry.service': 'usr/lib/systemd/system/bramble-backup-retry.service',
-  [`${BACKUP}/bramble-backup.service`]: 'usr/lib/systemd/system/bramble-backup.service',
-  [`${BACKUP}/bramble-backup.timer`]: 'usr/lib/systemd/system/bramble-backup.timer',
-  [`${BACKUP}/backup.py`]: 'usr/share/bramble/backup.py',
+  'systemd/bramble-backup.service': 'usr/lib/systemd/system/bramble-backup.service',
+  'systemd/bramble-backup.timer': 'usr/lib/systemd/system/bramble-backup.timer',
   'package/lintian-overrides': 'usr/share/lintian/overrides/bramble',
   'package/needrestart.conf': 'etc/needrestart/conf.d/bramble.conf',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/bramble.conf',
@@ -111,7 +108,7 @@ Section: net
 Priority: optional
 Installed-Size: ${installedKiB}
 Depends: libatomic1, libc6 (>= 2.28), libstdc++6 (>= 7), systemd
-Recommends: bind9-host, iproute2, iputils-arping, nftables, openssh-client, python3
+Recommends: bind9-host, iproute2, iputils-arping, nftables, openssh-client
 Description: fault-tolerant lock and log service for small clusters
  One program: the server, its clients, a gateway for HTTP, and the agent
  with metrics, faults and a console.

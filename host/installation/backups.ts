@@ -1,4 +1,4 @@
-/** Reads the results of a node's backup timer, which runs backup.py. */
+/** Reads the results of a node's backup timer. */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,8 @@ import type { BackupSettings } from './schema.ts';
 
 export const TIMER = 'bramble-backup.timer';
 export const PACKAGED_TIMER = `/usr/lib/systemd/system/${TIMER}`;
-export const PYTHON = '/usr/bin/python3';
+/** `auto-backup enable` and site.yml give this file the present time before they start a run that tests the settings. */
+export const TEST_REQUEST = '/run/bramble-backup-test';
 export const ENABLE_COMMAND = 'sudo bramble auto-backup enable';
 
 export interface NodeBackups {
@@ -65,11 +66,14 @@ export function readFailure({
   }
 }
 
-/** Null if this user may not read the folder. The script's time stamps in `state` are public. */
+export const isBackupName = (name: string, prefix: string | undefined): boolean =>
+  prefix !== undefined && /^(.+)-\d{8}T\d{6}Z\.backup$/.exec(name)?.[1] === prefix;
+
+/** Null if this user may not read the folder. The time stamps in `state` are public. */
 function listBackups({ folder, prefix }: BackupSettings): string[] | null {
   try {
     return readdirSync(folder)
-      .filter((name) => /^(.+)-\d{8}T\d{6}Z\.backup$/.exec(name)?.[1] === prefix)
+      .filter((name) => isBackupName(name, prefix))
       .map((name) => join(folder, name));
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EACCES' ? null : [];

@@ -41,7 +41,7 @@ export interface GatewayFile extends ClientFile {
   readonly tlsKey?: string;
 }
 
-/** The fields of backup.json that the commands use, with the defaults of backup.py. */
+/** The fields of backup.json that all commands use, with their defaults. */
 export const BACKUP_DEFAULTS = {
   folder: '/var/backups/bramble',
   keep: 7,
@@ -55,7 +55,7 @@ export const BACKUP_DEFAULTS = {
 export type BackupSettings = typeof BACKUP_DEFAULTS & { readonly prefix?: string };
 
 export interface BackupFile extends BackupSettings {
-  /** Separated by commas. Without it, backup.py reads client.json. */
+  /** Separated by commas. Without it, a backup reads client.json. */
   readonly servers?: string;
   readonly key_file?: string;
   readonly data?: string;

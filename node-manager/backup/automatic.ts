@@ -7,7 +7,7 @@ import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { findProgram } from '../../core/node/programs.ts';
-import { type BackupStep, ENABLE_COMMAND, PYTHON, TIMER } from '../../host/installation/backups.ts';
+import { type BackupStep, ENABLE_COMMAND, TEST_REQUEST, TIMER } from '../../host/installation/backups.ts';
 import { readText, writeFile } from '../../host/installation/files.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { BACKUP_DEFAULTS, type BackupSettings } from '../../host/installation/schema.ts';
@@ -42,10 +42,7 @@ export async function enableBackups(context: Context): Promise<void> {
   }
 }
 
-async function enableTimer(): Promise<void> {
-  await changeUnitLinks(['enable', '--now', TIMER]);
-  if (!existsSync(PYTHON)) throw badConfiguration('Backups need Python: run sudo apt install python3');
-}
+const enableTimer = () => changeUnitLinks(['enable', '--now', TIMER]);
 
 export async function enableCommand(context: Context): Promise<number> {
   const changes = readChanges(context);
@@ -202,12 +199,13 @@ async function createSshKey({ ssh_key: path }: BackupSettings): Promise<void> {
   if (existsSync(`${path}.pub`)) makeDurable(`${path}.pub`);
 }
 
-/** `said` is what the script has printed. */
+/** `said` is what the run has printed. */
 async function backUpNow(settings: BackupSettings): Promise<{ failedStep: BackupStep | null; said: string }> {
   // A run that has already begun has the old settings.
   await runTool('systemctl', 'stop', RETRY_SERVICE, SERVICE);
   const storedAt = () => statSync(join(settings.state, 'local'), { throwIfNoEntry: false })?.mtimeMs;
   const before = storedAt();
+  writeFile(TEST_REQUEST, '');
   const since = `--since=@${(Date.now() / 1_000).toFixed(3)}`;
   const { problem } = await tryTool('systemctl', ['start', SERVICE]);
   await tryTool('journalctl', ['--sync']);

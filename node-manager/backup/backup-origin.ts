@@ -1,4 +1,4 @@
-/** Reads which cluster a backup comes from. backup.py reads the same bytes. */
+/** Reads which cluster a backup comes from. */
 
 import { createReadStream } from 'node:fs';
 import { buffer as readAll } from 'node:stream/consumers';

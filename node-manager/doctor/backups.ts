@@ -7,7 +7,6 @@ import {
   ENABLE_COMMAND,
   type NodeBackups,
   PACKAGED_TIMER,
-  PYTHON,
   readFailure,
   readNodeBackups,
   TIMER,
@@ -23,7 +22,6 @@ import { localClusterId } from './servers.ts';
 
 export interface BackupState extends NodeBackups {
   readonly isEnabled: boolean;
-  readonly hasPython: boolean;
   readonly hasFailed: boolean;
   /** What the failed run has reported, if that is known. */
   readonly failure?: BackupFailure | null;
@@ -41,7 +39,6 @@ export async function checkBackups(server: ServerConfig): Promise<readonly Findi
     const state = {
       ...readNodeBackups(settings),
       isEnabled: (await succeeds('is-enabled', TIMER)) && (await succeeds('is-active', TIMER)),
-      hasPython: existsSync(PYTHON),
       // systemd forgets a failure at a reboot.
       hasFailed: failure !== null || (await succeeds('is-failed', 'bramble-backup.service')),
       failure: failure && explainFailure(failure.step, failure.message, settings.state),
@@ -63,7 +60,6 @@ export function assessBackups(state: BackupState): Finding {
       'this node takes none; unless another node does, a mistaken deletion or the loss of all nodes is final',
       `${ENABLE_COMMAND}, or with Ansible set bramble_backup: true and run site.yml`,
     );
-  if (!state.hasPython) return warning('backups', 'they need Python', 'sudo apt install python3');
   const remedy =
     'journalctl -u bramble-backup shows the cause; retry with sudo systemctl start bramble-backup';
   const cause = state.failure?.cause ? ` (${state.failure.cause})` : '';

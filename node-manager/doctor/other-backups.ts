@@ -52,7 +52,7 @@ async function readLocal(folder: string, ownId: string): Promise<OtherBackup[]> 
   return files;
 }
 
-/** backup.py writes this file after each copy. */
+/** An automatic backup writes this file after each copy. */
 function readRemote({ state, copy_to: copyTo }: BackupSettings): OtherBackup[] {
   const path = join(state, 'other-copies.json');
   const copies = unlessUnreadable(() => readJson<{ copyTo: string; files: OtherBackup[] }>(path));

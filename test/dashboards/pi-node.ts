@@ -5,12 +5,17 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startAgent } from '../support/agents.ts';
 import { startGateway } from '../support/gateways.ts';
-import { freePort, startProgram, startServer, type Teardown, temporaryFolder } from '../support/processes.ts';
+import {
+  bramble,
+  freePort,
+  startProgram,
+  startServer,
+  type Teardown,
+  temporaryFolder,
+} from '../support/processes.ts';
 import { raspberryPi } from '../support/raspberry-pi.ts';
 
 export const PI = { cluster: 'pi', node: 'pi1' } as const;
-
-const ROOT = join(import.meta.dirname, '..', '..');
 
 /** Lists the node in `targets`, a folder of Prometheus. */
 export async function startPi(t: Teardown, targets: string): Promise<void> {
@@ -34,15 +39,7 @@ export async function startPi(t: Teardown, targets: string): Promise<void> {
   };
   const path = join(backups, 'config.json');
   writeFileSync(path, JSON.stringify(config));
-  // The nodes' backup timer runs this program.
-  const { code, stderr } = await startProgram(
-    t,
-    'python3',
-    [join(ROOT, 'ansible/roles/bramble/files/backup.py'), path],
-    {
-      environment: { PATH: `${join(ROOT, 'node_modules/.bin')}:${process.env.PATH}` },
-    },
-  ).ended;
+  const { code, stderr } = await bramble(t, ['auto-backup', 'run', path]);
   if (code !== 0) throw new Error(stderr);
 
   const exporter = `127.0.0.1:${await freePort()}`;

@@ -1,24 +1,23 @@
-// The nightly backup's script on exFAT, with which most USB sticks are sold. It has neither links nor owners.
+// The nightly backup on exFAT, with which most USB sticks are sold. It has neither links nor owners.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test from 'ava';
-import { ROOT } from '../../deploy/build/places.ts';
 import { bramble, ENTRY, startProgram, startServer, temporaryFolder } from '../support/processes.ts';
 
 /** Runs in its own namespaces, so that neither the mount nor its daemon outlives the test. */
 const ON_STICK = `mount.exfat-fuse "$DEVICE" stick >/dev/null 2>&1
 mkdir stick/bramble
 ! ln -s target stick/link 2>/dev/null || exit 9
-cp old.backup stick/bramble/c-n1-20200101T000000Z.backup
-python3 -I "$SCRIPT" backup.json
+bramble auto-backup run backup.json >/dev/null
+bramble auto-backup run backup.json
 ls -A stick/bramble
 cp stick/bramble/*.backup copy.backup
 umount stick`;
 
-test('backup.py stores and verifies a backup on exFAT, and applies the retention there', async (t) => {
+test('an automatic backup: stores and verifies a backup on exFAT, and applies the retention there', async (t) => {
   const root = temporaryFolder(t);
   const at = (name: string): string => join(root, name);
   for (const name of ['bin', 'state', 'stick']) mkdirSync(at(name));
@@ -26,7 +25,6 @@ test('backup.py stores and verifies a backup on exFAT, and applies the retention
     mode: 0o755,
   });
   const server = await startServer(t, { dataDir: at('data'), secure: true });
-  t.like(await server.run(['backup', at('old.backup')]), { code: 0 });
   t.like(await server.run(['kv', 'put', 'greeting', 'hello']), { code: 0 });
   const folders = { data: at('data'), state: at('state'), folder: at('stick/bramble') };
   const config = { prefix: 'c-n1', servers: server.address, key_file: at('data.key'), keep: 1, ...folders };
@@ -38,13 +36,12 @@ test('backup.py stores and verifies a backup on exFAT, and applies the retention
   const environment = {
     PATH: `${at('bin')}:${process.env.PATH}`,
     DEVICE: device,
-    SCRIPT: join(ROOT, 'ansible/roles/bramble/files/backup.py'),
   };
   const unshare = ['--mount', '--pid', '--fork', '--mount-proc', '--kill-child', 'sh', '-ec', ON_STICK];
   const { code, stdout, stderr } = await startProgram(t, 'unshare', unshare, { folder: root, environment })
     .ended;
   t.is(code, 0, stderr);
   t.regex(String(stdout), /^Stored and verified \S+\/(c-n1-\w+\.backup)\n\1\n$/);
-  t.deepEqual(readdirSync(at('state')).sort(), ['bramble-backup.prom', 'local']);
+  t.deepEqual(readdirSync(at('state')).sort(), ['bramble-backup.prom', 'kinds.json', 'local']);
   t.like(await bramble(t, ['restore', at('copy.backup'), '--data', at('restored')]), { code: 0 });
 });

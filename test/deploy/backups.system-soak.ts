@@ -12,8 +12,12 @@ const INSTALL = 'dpkg --install ~pi/bramble.deb';
 const ENABLE = 'bramble auto-backup enable';
 const TIMER_STATE =
   'systemctl is-enabled bramble-backup.timer; systemctl is-active bramble-backup.timer; true';
-/** A backup's name has its time in seconds. */
-const BACK_UP = 'sleep 1; systemctl start bramble-backup';
+/** Lets the timer elapse now, and waits for its backup. */
+const NIGHT = `set -e; touch /run/night; folder=/run/systemd/system/bramble-backup.timer.d; mkdir -p $folder
+printf '[Timer]\\nOnActiveSec=1\\nRandomizedDelaySec=0\\n' >$folder/zz.conf
+systemctl daemon-reload; systemctl restart bramble-backup.timer
+until test /var/lib/bramble-backup/remote -nt /run/night && systemctl is-active bramble-backup | grep -qx inactive; do sleep 1; done
+rm -r $folder; systemctl daemon-reload`;
 
 const scope = new Scope();
 let bed: Bed;
@@ -112,9 +116,12 @@ test.serial('auto-backup enable: copies to another machine, and applies the othe
   t.regex(await doctor(), /^warning.*the last run failed/);
   await authorize(refused, pi2);
   t.regex(await run(`${ENABLE} --keep 2 --schedule '*-*-* 00/6:00' --max-age 12h`), /Copied it to pi@/);
-  await run(`${BACK_UP}; ${BACK_UP}`);
+  for (let night = 0; night < 3; night++) await run(NIGHT);
+  const nights = await run('ls -A "/mnt/my disk"');
+  t.regex(nights, /^(bramble-pi1-\w+\.backup\n){2}$/);
+  await run(`${ENABLE} && ${ENABLE} && ${ENABLE} && systemctl start bramble-backup`);
   const local = await run('ls -A "/mnt/my disk"');
-  t.regex(local, /^(bramble-pi1-\w+\.backup\n){2}$/);
+  t.regex(local, new RegExp(`^${nights}(.+\\n){3}$`), 'two tests and a manual backup displace no night');
   t.is(await run('ls -A ~pi/bramble', pi2), local);
   t.regex(await run('systemctl show -p TimersCalendar bramble-backup.timer'), /^[^\n]*00\/6:00:00[^\n]*\n$/);
   const metrics = await run('cat /var/lib/prometheus/node-exporter/bramble-backup.prom');
@@ -146,7 +153,7 @@ test.serial('init --restore: refuses a damaged backup, and leaves the node fresh
 test.serial('a purge keeps the backups, and says so', async (t) => {
   const said = await run('dpkg --purge bramble');
   t.regex(said, /kept the backups in \/var\/backups\/bramble\n.*kept the backups in \/mnt\/my disk\n/);
-  t.regex(await run('ls "/mnt/my disk"'), /^(bramble-pi1-\w+\.backup\n){2}$/);
+  t.regex(await run('ls "/mnt/my disk"'), /^(bramble-pi1-\w+\.backup\n)+$/);
   t.is(await run('find /etc /var/lib -name "*bramble*"'), '');
   await run(`${INSTALL} && bramble init`);
   t.regex(await run('bramble doctor; true'), /backups of other clusters in \/var\/backups\/bramble/);

@@ -40,16 +40,15 @@ test('backupOfNode: gives the age of the newest backup of this node, and only fo
   t.is(read(), null);
 });
 
-test('doctor: warns of backups that are disabled, cannot run, have failed, are gone or are overdue', (t) => {
+test('doctor: warns of backups that are disabled, have failed, are gone or are overdue', (t) => {
   const fine: BackupState = {
-    ...{ isEnabled: true, hasPython: true, hasFailed: false, hasStored: true, ageMsMax: 36 * HOUR_MS },
+    ...{ isEnabled: true, hasFailed: false, hasStored: true, ageMsMax: 36 * HOUR_MS },
     ...{ folder: '/b', ageMs: HOUR_MS, copyTo: null, copyAgeMs: null },
   };
   t.is(assessBackups(fine).state, 'ok');
   t.is(assessBackups({ ...fine, ageMs: null, hasStored: false }).state, 'ok');
   for (const [change, remedy] of [
     [{ isEnabled: false }, /^sudo bramble auto-backup enable/],
-    [{ hasPython: false }, /apt install python3/],
     [{ ageMs: null }, /disk is mounted/],
     [{ hasFailed: true }, /^journalctl/],
     [{ ageMs: 37 * HOUR_MS }, /^journalctl/],
@@ -78,19 +77,15 @@ test('auto-backup enable: refuses an invalid setting before it changes anything'
   }
 });
 
-test('the commands, the script, the timer and the role have the same defaults', (t) => {
+test('the commands, the timer and the role have the same defaults', (t) => {
   const read = (path: string): string =>
     readFileSync(new URL(`../../../ansible/roles/bramble/${path}`, import.meta.url), 'utf8');
   const role = parse(read('defaults/main.yml'));
-  for (const [name, value] of Object.entries(BACKUP_DEFAULTS)) {
-    const inScript = new RegExp(`^    ${name}: \\w+ = (.*)$`, 'm').exec(read('files/backup.py'))?.[1];
-    t.is(inScript, JSON.stringify(value));
-  }
   for (const name of ['folder', 'keep', 'copy_to', 'copy_port'] as const)
     t.is(role[`bramble_backup_${name}`], BACKUP_DEFAULTS[name]);
   t.is(role.bramble_backup_max_age_hours * 3_600, BACKUP_DEFAULTS.max_age_seconds);
-  t.deepEqual(read('files/bramble-backup.timer').match(/(?<=^(OnCalendar|RandomizedDelaySec)=).*/gm), [
-    role.bramble_backup_schedule,
-    role.bramble_backup_jitter,
-  ]);
+  t.deepEqual(
+    read('../../../deploy/systemd/bramble-backup.timer').match(/(?<=^(OnCalendar|RandomizedDelaySec)=).*/gm),
+    [role.bramble_backup_schedule, role.bramble_backup_jitter],
+  );
 });
