@@ -10,7 +10,7 @@ import { badConfiguration } from '../host/process/exit.ts';
 
 import { agentAddress, readAgents } from './agents-flags.ts';
 import { parseWebAddress, type WebAddress } from './console/web-address.ts';
-import { readToken, tokenWarning } from './token.ts';
+import { readRetiringToken, readToken, tokenWarning } from './token.ts';
 
 export interface AgentConfig {
   readonly node: string;
@@ -29,6 +29,7 @@ export interface AgentConfig {
   readonly grafana: string | null;
   /** The agent token. Without one, the agent refuses all mutating requests. */
   readonly token: string | null;
+  retiringToken(): string | null;
   /** Whether the console offers its sign-in outside a secure context. */
   readonly allowsHttpSignIn: boolean;
   /** Additional host names that the agent accepts in the `Host` header. */
@@ -95,6 +96,7 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
     prometheus: readWebAddress({ settings }, 'prometheus'),
     grafana: readWebAddress({ settings }, 'grafana')?.url ?? null,
     token,
+    retiringToken: () => tokenFile && readRetiringToken(tokenFile),
     allowsHttpSignIn: settings.switch('allow-http-sign-in'),
     hostNames: settings.list('host-names') ?? [],
     warnings: warning === null ? [] : [warning],

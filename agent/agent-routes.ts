@@ -78,7 +78,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       others: () => others.latestReports,
     }),
     events: new Events(watch, nodeClock, takeLabCommand(), (view) => facts.withProblems(view)),
-    authenticator: new Authenticator(config.token, nodeClock),
+    authenticator: new Authenticator(config.token, nodeClock, config.retiringToken),
     isOwnName: ownNames({
       node: config.node,
       addresses: [config.listen, config.server, ...config.agents],

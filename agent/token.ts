@@ -7,6 +7,7 @@ import { createHmac } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { openToOthers } from '../core/node/keys-file.ts';
 import { readUserText } from '../core/node/user-file.ts';
+import { retiringPathOf } from '../host/installation/paths.ts';
 import { badConfiguration } from '../host/process/exit.ts';
 import type { Hmac } from './http/proof.ts';
 
@@ -29,6 +30,15 @@ export function readToken(path: string): string {
     );
   }
   return token;
+}
+
+/** The former token during a rotation, or null. An agent reads it at each use, so deleting the file revokes it at once. */
+export function readRetiringToken(path: string): string | null {
+  try {
+    return readToken(retiringPathOf(path));
+  } catch {
+    return null;
+  }
 }
 
 /** Returns a warning if other local users can read the token, which would let them stop servers; otherwise null. */

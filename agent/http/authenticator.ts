@@ -19,13 +19,15 @@ const digest = (text: string): Buffer => createHash('sha256').update(text).diges
 
 export class Authenticator {
   readonly #token: string | null;
+  readonly #retiringToken: () => string | null;
   readonly #nonces: Nonces;
   /** Attempts are limited per address, so that a client guessing tokens cannot stop others from clearing a fault. */
   readonly #buckets = new Map<string, { readonly attemptsLeft: number; readonly at: number }>();
   readonly #clock: Clock;
 
-  /** If `token` is null, all mutating requests are refused. */
-  constructor(token: string | null, clock: Clock) {
+  /** If `token` is null, all mutating requests are refused. `retiringToken` gives one that is valid too. */
+  constructor(token: string | null, clock: Clock, retiringToken = (): string | null => null) {
+    this.#retiringToken = retiringToken;
     this.#clock = clock;
     this.#token = token;
     this.#nonces = new Nonces(clock);
@@ -48,10 +50,11 @@ export class Authenticator {
     }
     if (!this.#takeAttempt(remoteAddress))
       throw tooMany(`More than ${ATTEMPTS_PER_SECOND} changes per second; retry later`);
+    const tokens = [token, this.#retiringToken() ?? token];
     const isValid =
       proof === null
-        ? timingSafeEqual(digest(bearer ?? ''), digest(token))
-        : await this.#verifyProof(request, { token, nonce: proof[1] ?? '', proof: proof[2] ?? '' });
+        ? tokens.some((each) => timingSafeEqual(digest(bearer ?? ''), digest(each)))
+        : await this.#verifyProof(request, { tokens, nonce: proof[1] ?? '', proof: proof[2] ?? '' });
     if (isValid) return;
     throw unauthorized(
       'wrong-token',
@@ -62,17 +65,24 @@ export class Authenticator {
 
   async #verifyProof(
     { method, target, bytes }: Request,
-    { token, nonce, proof }: { readonly token: string; readonly nonce: string; readonly proof: string },
+    {
+      tokens,
+      nonce,
+      proof,
+    }: { readonly tokens: readonly string[]; readonly nonce: string; readonly proof: string },
   ): Promise<boolean> {
     const body = await bytes();
     if (!this.#nonces.isValid(nonce)) {
       const message = 'This proof was used before, or is more than a minute old; retry with a new nonce';
       throw unauthorized('stale-proof', message, this.#nonces.issue());
     }
-    const hmac = createHmac('sha256', token)
-      .update(signedHead(nonce, method, target))
-      .update(body);
-    if (!timingSafeEqual(digest(proof.toLowerCase()), digest(hmac.digest('hex')))) return false;
+    const proves = (token: string): boolean => {
+      const hmac = createHmac('sha256', token)
+        .update(signedHead(nonce, method, target))
+        .update(body);
+      return timingSafeEqual(digest(proof.toLowerCase()), digest(hmac.digest('hex')));
+    };
+    if (!tokens.some(proves)) return false;
     if (!this.#nonces.use(nonce)) throw tooMany('Too many changes within a minute; retry later');
     return true;
   }

@@ -9,6 +9,7 @@ import type { Logger } from 'bramble';
 
 export class ReloadedFile<Content> {
   readonly #path: string;
+  readonly #companions: readonly string[];
   readonly #subject: string;
   readonly #logger: Logger;
   readonly #read: () => Content;
@@ -16,9 +17,19 @@ export class ReloadedFile<Content> {
   #version: string;
   content: Content;
 
-  /** Throws what `read` throws. `subject` names the content in log lines, such as `tokens`. */
-  constructor(path: string, subject: string, logger: Logger, read: () => Content) {
+  /**
+   * Throws what `read` throws. `subject` names the content in log lines, such as `tokens`. A change to one of the
+   * `companions`, which `read` reads too, also causes a reload.
+   */
+  constructor(
+    path: string,
+    subject: string,
+    logger: Logger,
+    read: () => Content,
+    companions: readonly string[] = [],
+  ) {
     this.#path = path;
+    this.#companions = companions;
     this.#subject = subject;
     this.#logger = logger;
     this.#read = read;
@@ -42,11 +53,15 @@ export class ReloadedFile<Content> {
   }
 
   #readVersion(): string {
-    try {
-      const { ctimeMs, size, ino } = statSync(this.#path);
-      return `${ctimeMs} ${size} ${ino}`;
-    } catch {
-      return 'unreadable';
-    }
+    return [this.#path, ...this.#companions].map(versionOf).join();
+  }
+}
+
+function versionOf(path: string): string {
+  try {
+    const { ctimeMs, size, ino } = statSync(path);
+    return `${ctimeMs} ${size} ${ino}`;
+  } catch {
+    return 'unreadable';
   }
 }

@@ -5,13 +5,17 @@
  *
  * Prefixes apply to the names of keys, logs and locks. Without `prefixes`, a token covers all names. `may` defaults to
  * read and write.
+ *
+ * During a rotation, FILE.retiring has the former tokens in the same format. Each works as the present token of its name, so
+ * it keeps its limits and idempotency keys, and ends when that name is revoked.
  */
 
 import { hash } from 'node:crypto';
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import type { Logger } from 'bramble';
 import { openToOthers } from '../../core/node/keys-file.ts';
 import { readUserBytes, readUserJson, type Warn } from '../../core/node/user-file.ts';
+import { retiringPathOf } from '../../host/installation/paths.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 import { ReloadedFile } from './reloaded-file.ts';
 
@@ -108,15 +112,30 @@ export function parseTokens(
   return principals;
 }
 
+function withRetiring(
+  principals: ReadonlyMap<string, Principal>,
+  path: string,
+): ReadonlyMap<string, Principal> {
+  if (!existsSync(path)) return principals;
+  const byName = new Map(principals.values().map((principal) => [principal.name, principal]));
+  const retiring = [...parseTokens(readTokensFile(path), path)].flatMap(([id, { name }]) => {
+    const principal = byName.get(name);
+    return principal === undefined ? [] : [[id, principal] as const];
+  });
+  return new Map([...retiring, ...principals]);
+}
+
 export class Tokens extends ReloadedFile<ReadonlyMap<string, Principal>> {
   /** Throws a CommandError if the file cannot be used. */
   constructor(path: string, logger: Logger) {
     const warn: Warn = (warning) => logger.log('warn', warning);
-    super(path, 'tokens', logger, () => {
+    const retiringPath = retiringPathOf(path);
+    const read = () => {
       const principals = parseTokens(readTokensFile(path), path, warn);
       if (principals.size === 0) warn(`${path} has no tokens, so every client is refused`);
-      return principals;
-    });
+      return withRetiring(principals, retiringPath);
+    };
+    super(path, 'tokens', logger, read, [retiringPath]);
     const warning = openToOthers('file of tokens', path, statSync(path).mode);
     if (warning !== null) warn(warning);
   }

@@ -6,3 +6,6 @@ export const DATA_FOLDER = '/var/lib/bramble';
 export const MEMBERS_FILE = '/var/lib/bramble-agent/members';
 
 export const SERVER_CONFIG = `${CONFIG_FOLDER}/server.json`;
+
+/** The file with the tokens that those in `path` replace. They work until rotate-keys.yml deletes it in its last round. */
+export const retiringPathOf = (path: string): string => `${path}.retiring`;

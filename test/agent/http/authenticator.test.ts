@@ -41,6 +41,19 @@ function signed(nonce: string, token = TOKEN, changed: Partial<Request> = {}): R
   } as Request;
 }
 
+test('Authenticator: a retiring token passes for as long as its file exists', async (t) => {
+  const old = 'the-token-of-a-lost-card';
+  let retiring: string | null = old;
+  const gate = new Authenticator(TOKEN, new ManualClock(), () => retiring);
+  const codes = async (token: string) => [
+    await codeOf(gate, ask(`Bearer ${token}`)),
+    await codeOf(gate, signed(await nonceOf(gate), token)),
+  ];
+  t.deepEqual([...(await codes(old)), ...(await codes(TOKEN))], Array(4).fill('passed'));
+  retiring = null;
+  t.deepEqual(await codes(old), Array(2).fill('401 wrong-token'));
+});
+
 test('Authenticator: the right token passes, and a missing or wrong token gets its own error', async (t) => {
   const gate = new Authenticator(TOKEN, new ManualClock());
   t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`)), 'passed');
