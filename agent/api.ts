@@ -113,8 +113,10 @@ export interface NodeView {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
-  /** 'ok', or the problem that the server reports. */
+  /** 'ok', or the problem that the server reports, in words. */
   readonly health: string;
+  /** The code of that problem (problems/ailments.ts), which a later release may add to. Absent if there is none. */
+  readonly ailment?: string | undefined;
   /** Present if the disk of the server's data has turned read-only, also after the server has exited. */
   readonly isDiskReadOnly?: boolean | undefined;
   /** Present while an operation of that disk has been in flight for over 10 s. */

@@ -42,6 +42,7 @@ export async function runProgram(program: Program): Promise<never> {
     commit: program.commit,
     checkout: program.checkout,
     wrapper: link,
+    describeStall: async (status) => (await import('../problems/stalls.ts')).describeStall(status),
   };
   const exit = await main(link === undefined ? program.argv : program.argv.slice(3), surroundings);
   return endProcess(exit);

@@ -20,6 +20,7 @@ import {
   examineThroughAgent,
 } from '../node-manager/diagnosis/examine.ts';
 import { remedyForStray } from '../node-manager/diagnosis/stray-servers.ts';
+import { ownAilments } from '../problems/ailments.ts';
 import { diskFacts } from '../problems/disk-facts.ts';
 import { fullness } from '../problems/rules/cluster.ts';
 import { describeClusterBackups } from '../service-manager/status/backups.ts';
@@ -86,7 +87,9 @@ function noteLines({ status, facts, unchecked }: Examination, isTerminal: boolea
   return [
     ...status.servers.flatMap((server) => {
       if (server.status !== null)
-        return server.status.health === 'ok' ? [] : `${server.status.node}: ${server.status.health}`;
+        return ownAilments(server.status).length === 0
+          ? []
+          : `${server.status.node}: ${server.status.health}`;
       const remedy = remedyForStray(status, server);
       return [`${server.address}: ${server.problem ?? 'no answer'}`, ...(remedy ? [`→ ${remedy}`] : [])];
     }),

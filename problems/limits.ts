@@ -1,7 +1,7 @@
 /** The thresholds of table.ts, which the rules apply. An `alert…` field is the higher threshold of the row's alert. */
 
 import { VALUE_BYTES_MAX } from '../core/base/limits.ts';
-import { DISK_STALLED_MS, WRITES_STALLED_MS } from '../core/base/timeouts.ts';
+import { DISK_STALLED_MS, STALL_LIMIT_MS, WRITES_STALLED_MS } from '../core/base/timeouts.ts';
 import { CRASHES_MIN } from '../service-manager/status/ranking.ts';
 
 export const LIMITS = {
@@ -13,8 +13,17 @@ export const LIMITS = {
   loss: { link: 0.01, ofNode: 0.002, alert: 0.1 },
   /** A retry sometimes crosses its response, and in an almost idle cluster a few of those would be a high share. */
   repeats: { share: 0.1, perSecond: 0.25 },
-  /** `slowMs` is a bound of the histogram of syncs. */
-  disk: { stalledMs: DISK_STALLED_MS, slowMs: 100, slowSyncs: 2, alertMs: 500, alertStalledMs: 5_000 },
+  /** A server that is behind the commit index by more than this has not caught up. */
+  lagEntries: 1_000,
+  /** `slowMs` is a bound of the histogram of syncs. From `busyMs` on, a server itself treats its disk as stalled. */
+  disk: {
+    busyMs: STALL_LIMIT_MS,
+    stalledMs: DISK_STALLED_MS,
+    slowMs: 100,
+    slowSyncs: 2,
+    alertMs: 500,
+    alertStalledMs: 5_000,
+  },
   /** Two weekly checks must pass without a repair. */
   repairedWithinMs: 15 * 86_400_000,
   freeShare: 0.1,

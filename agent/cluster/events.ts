@@ -15,6 +15,7 @@ import { describeFault } from '../faults/describe.ts';
 import { staleHolderEvents } from './stale-holders.ts';
 import { describeStall } from './stall-text.ts';
 import type { EventDetails } from './timeline.ts';
+import { isHealthy } from './view.ts';
 
 export interface Observation {
   readonly view: ClusterView;
@@ -60,21 +61,22 @@ function leaderEvents(before: ClusterView, after: ClusterView): EventDetails[] {
 
 /**
  * Explains why a server lost leadership: the faults that affect it, or else the problem that its agent reports. If
- * there is no leader, also lists what prevents an election. The health status `no leader` is omitted, because it is a
+ * there is no leader, also lists what prevents an election. The ailment `no-leader` is omitted, because it is a
  * consequence.
  */
 function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): string {
   const affectsLeader = ({ node, peer, clients }: FaultView): boolean =>
     !clients && (node === id || peer === id);
   const leaderFaults = requestedFaults({ faults: faults.filter(affectsLeader) }).map(describeFault);
-  const health = nodes.find((node) => node.id === id)?.health ?? 'ok';
-  const omitHealth = leaderFaults.length > 0 || health === 'ok' || health === 'no leader';
+  const former = nodes.find((node) => node.id === id);
+  const omitHealth =
+    leaderFaults.length > 0 || former === undefined || isHealthy(former) || former.ailment === 'no-leader';
   const stoppingFaults = faults.filter(
     (fault) => !affectsLeader(fault) && STOPPING_KINDS.includes(fault.kind) && fault.peer === null,
   );
   const causes = [
     ...leaderFaults,
-    ...(omitHealth ? [] : [`${id}: ${health}`]),
+    ...(omitHealth ? [] : [`${id}: ${former.health}`]),
     ...(leader === null ? [...stoppingFaults.map(asRequested).map(describeFault), ...quorumLoss(nodes)] : []),
   ];
   // With no known cause: a healthy leader on a busy machine can miss its heartbeats, which the agent cannot distinguish

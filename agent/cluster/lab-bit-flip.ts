@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'bramble';
 import type { ClusterView } from '../api.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
+import { isHealthy } from './view.ts';
 
 export interface LabBitFlipOptions {
   /** The folder with the data directories of the lab's servers; null outside a lab. */
@@ -31,7 +32,7 @@ export class LabBitFlip {
       throw badRequest('The body must be { "node": NAME }, with the name of a server');
     // The same record damaged on every server would be lost.
     if (this.#isBusy) throw conflict('busy', 'Another flipped bit is being repaired');
-    if (nodes.length < 2 || nodes.some(({ health }) => health !== 'ok'))
+    if (nodes.length < 2 || !nodes.every(isHealthy))
       throw conflict(
         'no-copy',
         'Cannot flip a bit: the repair needs a second server, and all must be healthy',

@@ -1,8 +1,8 @@
 /** Builds the report about the local node that other agents fetch with `GET /api/node`. No IO. */
 
 import type { ServerStatus } from 'bramble';
+import { ownAilments } from '../../problems/ailments.ts';
 import { LIMITS } from '../../problems/limits.ts';
-import { hasDiskStalled } from '../../problems/rules/nodes.ts';
 import type {
   FaultView,
   IncidentView,
@@ -80,6 +80,8 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     : status === null
       ? 'never responded'
       : 'not responding';
+  const ailments =
+    isResponsive && status !== null ? ownAilments(status, (name) => metrics.get(name)) : ['silent'];
   return {
     id: input.node,
     address: ownMember?.address ?? input.serverAddress,
@@ -92,10 +94,9 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     appliedIndex: metrics.get('applied_index') ?? 0,
     snapshotIndex: metrics.get('snapshot_index') ?? 0,
     health,
+    ...(ailments.length > 0 ? { ailment: ailments[0] } : {}),
     ...(input.isDiskReadOnly ? { isDiskReadOnly: true } : {}),
-    ...(isResponsive && hasDiskStalled({ diskStalledMs: metrics.get('disk_stalled_ms') ?? 0 })
-      ? { isDiskStalled: true }
-      : {}),
+    ...(ailments.includes('disk-stalled') ? { isDiskStalled: true } : {}),
     ...(metrics.get('disk_repairs') ? { diskRepairs: metrics.get('disk_repairs') as number } : {}),
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
   };

@@ -1,6 +1,7 @@
 /** Tells whether a node is steady: healthy, and with a report that has not changed for a while. No IO. */
 
 import type { NodeReport } from '../api.ts';
+import { isHealthy } from './view.ts';
 
 export const STEADY_AFTER_MS = 10_000;
 
@@ -30,8 +31,8 @@ export class Steadiness {
     const fingerprint = JSON.stringify(report, (key, value) =>
       DRIFTING_FIELDS.has(key) ? undefined : value,
     );
-    const isHealthy = node.health === 'ok' && faults.length === 0 && links.every(({ hears }) => hears);
-    if (fingerprint !== this.#fingerprint || !isHealthy || scenario !== null) this.#changedAtMs = nowMs;
+    const isCalm = isHealthy(node) && faults.length === 0 && links.every(({ hears }) => hears);
+    if (fingerprint !== this.#fingerprint || !isCalm || scenario !== null) this.#changedAtMs = nowMs;
     this.#fingerprint = fingerprint;
     this.isSteady = nowMs - this.#changedAtMs >= STEADY_AFTER_MS;
   }

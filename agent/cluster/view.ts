@@ -29,6 +29,9 @@ const REPORT_LATE_MS = 1_200;
  */
 const SCENARIO_FAILOVER_MS = 10_000;
 
+export const isHealthy = ({ role, ailment, isDiskStalled }: NodeView): boolean =>
+  role !== 'unknown' && ailment === undefined && !isDiskStalled;
+
 /** `others` are the latest reports of the other agents, whatever their age. */
 export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]): ClusterView {
   const reports = [{ report: own, msAgo: 0 }, ...otherReports];
@@ -138,13 +141,15 @@ function nodeViews(
     if (members.size > 0 && !members.has(node.id) && node.id !== own) continue;
     const reportedMsAgo = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
     // A healthy server's status has already aged while its own agent waited for its next poll.
-    const isHealthy = node.health === 'ok' && (node.heardMsAgo ?? 0) < 2 * REPORT_LATE_MS;
-    const ageMs = isHealthy ? (reportedMsAgo ?? msAgo) : msAgo;
+    const hasAged = isHealthy(node) && (node.heardMsAgo ?? 0) < 2 * REPORT_LATE_MS;
+    const ageMs = hasAged ? (reportedMsAgo ?? msAgo) : msAgo;
     const witness =
       ageMs < REPORT_LATE_MS ? undefined : freshReports.find((other) => receivesFrom(other, node.id));
     const heardMsAgo = witness === undefined ? reportedMsAgo : witness.node.heardMsAgo;
     const isStale = msAgo >= FRESH_MS;
-    const overrides = isStale ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};
+    const overrides = isStale
+      ? ({ role: 'unknown', health: 'agent not responding', ailment: 'silent' } as const)
+      : {};
     // Until its server has responded, an agent does not know whether the node is a voter.
     const voter = members.get(node.id)?.voter ?? node.voter;
     nodes.set(node.id, { ...node, voter, heardMsAgo, ...overrides });
@@ -176,7 +181,7 @@ function inferNodeView(member: MemberView, authoritative: NodeReport): NodeView 
       appliedIndex: commitIndex,
       heardMsAgo,
       role: isLeader ? 'leader' : 'unknown',
-      health: isLeader ? 'ok' : 'agent unknown',
+      ...(isLeader ? { health: 'ok' } : { health: 'agent unknown', ailment: 'silent' }),
     };
   }
   return {
@@ -185,7 +190,7 @@ function inferNodeView(member: MemberView, authoritative: NodeReport): NodeView 
     lastIndex: commitIndex,
     appliedIndex: commitIndex,
     role: reachable ? role : 'unknown',
-    health: reachable ? 'ok' : 'not reachable',
+    ...(reachable ? { health: 'ok' } : { health: 'not reachable', ailment: 'cut-off' }),
     heardMsAgo: reachable ? node.heardMsAgo : null,
   };
 }

@@ -81,6 +81,7 @@ const report = z.object({
     appliedIndex: number,
     snapshotIndex: number,
     health: text,
+    ailment: z.optional(text),
     heardMsAgo: z.nullable(number),
     isDiskReadOnly: z.optional(z.boolean()),
     isDiskStalled: z.optional(z.boolean()),

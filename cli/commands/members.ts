@@ -3,7 +3,7 @@
 import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
-import { confirm, printList } from '../../host/io/report.ts';
+import { confirm, notice, printList } from '../../host/io/report.ts';
 import { parseServerAddress } from '../../host/parsing/addresses.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
@@ -53,11 +53,11 @@ export const MEMBERS_ADD: Command = {
         existingMember === undefined || address === '' || existingMember.address === address
           ? ''
           : `; its address changed from ${existingMember.address} to ${address}`;
-      const notice =
+      const outcome =
         existingMember === undefined
           ? `Added ${node}. It becomes a voter once it has caught up.`
           : `${node} is already a member${addressNote}.`;
-      await confirm(context, { member: node, added: existingMember === undefined }, notice);
+      await confirm(context, { member: node, added: existingMember === undefined }, outcome);
     });
   },
 };
@@ -83,8 +83,14 @@ export const MEMBERS_REMOVE: Command = {
         );
       }
       await client.members.remove(node);
-      const notice = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
-      await confirm(context, { member: node, removed: existingMember !== undefined }, notice);
+      const outcome = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
+      await confirm(context, { member: node, removed: existingMember !== undefined }, outcome);
+      const remedy = 'ansible-playbook rotate-keys.yml -e rotate_lost_card=true';
+      if (existingMember?.reachable === false && !context.settings.switch('json'))
+        notice(
+          context,
+          `If the SD card of ${node} is lost, replace the secrets on it (docs/operations/security.md), as with: ${remedy}`,
+        );
     });
   },
 };

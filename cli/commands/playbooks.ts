@@ -167,6 +167,56 @@ const PREPARE_MOVE: Command = {
   },
 };
 
+const MAY_STOP: Command = {
+  ...CLIENT_COMMAND,
+  words: ['may-stop'],
+  hidden: true,
+  summary: 'Print what keeps a node from stopping as JSON',
+  details: [
+    'The playbooks run this command before they reboot or restart the node ID. MEMBERS has the member IDs of the inventory, separated by commas. Without ID, every member must be healthy.',
+  ],
+  positionals: [{ name: 'MEMBERS' }, { name: 'ID', optional: true }],
+  exits: [EXIT.no, ...CLIENT_COMMAND.exits],
+  examples: ['bramble may-stop pi1,pi2,pi3 pi2'],
+  async run(context) {
+    const { mayStop } = await import('../../node-manager/rolling/may-stop.ts');
+    const [members = '', target = null] = context.positionals;
+    return withClient(context, async (client) => {
+      const verdict = mayStop(await client.status({ everyMember: true }), members.split(','), target);
+      await context.output.json(verdict);
+      return verdict.obstacles.length === 0 ? EXIT.fine : EXIT.no;
+    });
+  },
+};
+
+const PLAN_ROLLING: Command = {
+  ...CLIENT_COMMAND,
+  words: ['plan-rolling'],
+  hidden: true,
+  summary: 'Print the order of a rolling change and the moves of its services as JSON',
+  details: [
+    'The playbooks run this command before a rolling change, and before each turn. PENDING has the member IDs of the nodes that have yet to stop, separated by commas.',
+  ],
+  positionals: [{ name: 'PENDING' }],
+  examples: ['bramble plan-rolling pi1,pi2,pi3'],
+  async run(context) {
+    const { mayStop } = await import('../../node-manager/rolling/may-stop.ts');
+    const { orderNodes, placementsOf, planMoves } = await import('../../node-manager/rolling/order.ts');
+    const { serviceRows } = await import('../../service-manager/status/rows.ts');
+    const { readServiceFacts } = await import('../../service-manager/status/summary.ts');
+    const pending = (context.positionals[0] as string).split(',');
+    return withClient(context, async (client) => {
+      const status = await client.status({ everyMember: true });
+      const { leader, unhealthy } = mayStop(status, pending, null);
+      const placements = placementsOf(
+        serviceRows({ ...(await readServiceFacts(client, status)), isRollout: true }),
+      );
+      const order = orderNodes(pending, { leader, unhealthy }, placements);
+      await context.output.json({ leader, unhealthy, order, moves: planMoves(placements, pending) });
+    });
+  },
+};
+
 const CHECK_UPGRADE: Command = {
   ...CLIENT_COMMAND,
   words: ['check-upgrade'],
@@ -239,4 +289,6 @@ export const PLAYBOOK_COMMANDS = [
   APPLY_UNITS,
   RELEASE_UNITS,
   PREPARE_MOVE,
+  MAY_STOP,
+  PLAN_ROLLING,
 ];

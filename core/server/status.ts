@@ -21,7 +21,7 @@ export interface StatusInput extends BriefStatusInput {
 const SYNC_BOUNDS_MS = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 const SPACE_STATES = ['ok', 'low', 'full'] as const;
 
-/** Returns 'ok', or the worst problem in words. Programs read each from its metric (problems/server-facts.ts). */
+/** Returns 'ok', or the worst problem in words. Programs read each from its metric (problems/ailments.ts). */
 function health(input: StatusInput): string {
   if (input.replica.isStopping) return 'shutting down';
   if (input.samples.some(([name, value]) => name === 'disk_read_only' && value === 1))
@@ -80,6 +80,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['network_bytes_received', endpoint.counters.bytesReceived],
     ['fragments_resent', endpoint.counters.fragmentsResent],
   ];
+  if (replica.isStopping) samples.push(['stopping', 1]);
   if (raft.leader !== null && replica.versionFloor.obstacle !== null) samples.push(['not_serving', 1]);
   if (replica.writeStallMs > STALL_LIMIT_MS) samples.push(['write_stall_ms', replica.writeStallMs]);
   // Reported as metrics because the fields of a status are fixed, and its metrics are not.

@@ -112,7 +112,6 @@ export async function withClient(
  */
 function findStall(context: Context): Promise<string | null> {
   const search = async (): Promise<string | null> => {
-    const { describeStall, stallOf } = await import('../io/stalls.ts');
     const { connect } = await import('../../core/index.ts');
     const logger = { log() {} };
     const client = await connect({
@@ -122,7 +121,7 @@ function findStall(context: Context): Promise<string | null> {
       ...readSecurity(context),
     });
     try {
-      return describeStall(stallOf(await client.status({ everyMember: true })));
+      return (await context.describeStall?.(await client.status({ everyMember: true }))) ?? null;
     } finally {
       void client.close();
     }

@@ -3,6 +3,7 @@
  * description, so they cannot disagree.
  */
 
+import type { ClusterStatus } from '../../core/index.ts';
 import type { Output } from '../io/output.ts';
 import type { Settings } from './settings.ts';
 
@@ -105,6 +106,8 @@ export interface Surroundings {
   readonly checkout: string | null;
   /** Set only in the watcher process of `lock NAME -- CMD`: the link to the wrapper, which runs CMD. */
   readonly wrapper?: WrapperLink | undefined;
+  /** Says what has stalled in a cluster, or null. That verdict belongs to problems/, which this layer may not import. */
+  describeStall?(status: ClusterStatus): Promise<string | null>;
 }
 
 export interface Context extends Surroundings {

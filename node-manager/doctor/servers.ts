@@ -8,6 +8,7 @@ import { DATA_FOLDER } from '../../host/installation/paths.ts';
 import { describeDatagramSize, pathSizes } from '../../host/io/path-sizes.ts';
 import { describeAvailableRaise } from '../../host/io/versions.ts';
 import { NEW_ADDRESSES_HINT } from '../../host/parsing/default-config.ts';
+import { ownAilments } from '../../problems/ailments.ts';
 import { readOwnRescues } from '../../service-manager/status/summary.ts';
 import { diagnoseRows, explainsSilence } from '../diagnosis/diagnosis.ts';
 import { type Examination, type ExamineOptions, examine, examineThroughAgent } from '../diagnosis/examine.ts';
@@ -167,7 +168,7 @@ export function assessServers(
 ): Finding[] {
   const statuses = status.servers.flatMap((server) => server.status ?? []);
   const findings = statuses
-    .filter((view) => (node ?? view.node) === view.node && view.health === 'ok')
+    .filter((view) => (node ?? view.node) === view.node && ownAilments(view).length === 0)
     .filter((view) => !problems.some(({ where }) => where === view.node))
     .map((view) => ok('server', `${view.node} is healthy`));
   if (isAvailable) findings.push(ok('leader', `${status.leader}`));

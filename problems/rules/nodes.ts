@@ -14,6 +14,9 @@ const onEachNode =
 export const hasDiskStalled = (server: Pick<ServerFacts, 'diskStalledMs'> | undefined): boolean =>
   (server?.diskStalledMs ?? 0) > LIMITS.disk.stalledMs;
 
+export const isDiskBusy = ({ diskStalledMs = 0 }: Pick<ServerFacts, 'diskStalledMs'>): boolean =>
+  diskStalledMs > LIMITS.disk.busyMs;
+
 /** `slowSyncs` is the number of syncs over LIMITS.disk.slowMs, and `meanMs` the mean of all. */
 export const isDiskSlow = (slowSyncs: number, meanMs: number): boolean =>
   slowSyncs >= LIMITS.disk.slowSyncs && meanMs > LIMITS.disk.slowMs;
@@ -22,7 +25,7 @@ export const disks: Rule = onEachNode((node) => {
   const { isDiskReadOnly, space, diskStalledMs = 0 } = serverOf(node) ?? {};
   const { slowSyncs = 0, syncMs = Infinity, syncP99Ms = 0, ...agent } = agentOf(node) ?? {};
   const { alertMs, alertStalledMs } = LIMITS.disk;
-  const isInFlight = diskStalledMs > 1_000;
+  const isInFlight = isDiskBusy({ diskStalledMs });
   const isSlow = isDiskSlow(slowSyncs + Number(isInFlight), isInFlight ? diskStalledMs : syncMs);
   const reachesAlert = syncP99Ms > alertMs || diskStalledMs > alertStalledMs;
   const refused = space === 'full' ? 'nothing can be written' : 'appends are refused';

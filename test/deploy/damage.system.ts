@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import test from 'ava';
 import { ROOT } from '../../deploy/build/places.ts';
+import { pathWithStatus, statusWith } from '../support/fake-status.ts';
 import { temporaryFolder } from '../support/processes.ts';
-import { pathWithStatus, statusWith } from './fake-status.ts';
 
 test('damage.py: names the members with a damaged record or file, and none that was repaired or reports nothing', (t) => {
   const damaged = (status: object): unknown => {

@@ -27,6 +27,7 @@ test('a node with a stalled disk stays ready unless the other voters are a healt
   t.is(verdict(STALLED, {}), null);
   t.is(verdict(STALLED, STALLED, {}), null);
   t.is(verdict(STALLED, {}, { role: 'unknown', health: 'not responding' }), null);
+  t.is(verdict(STALLED, {}, { ailment: 'disk-low' }), null);
   t.is(verdict(STALLED, {}, { voter: false }), null, 'a learner does not count');
   t.is(verdict(STALLED, {}, { agent: null }), null, 'a disk that no agent reports does not count');
 });

@@ -149,11 +149,11 @@ test('the wait for an agent that hangs counts towards the interval of polls', as
 
 test('a healthy node is not down because both agents have waited for a third', async (t) => {
   const { n1, n2 } = await steadyPair(t);
-  const heardMsAgo = (health: string) => {
+  const heardMsAgo = (ailment: string | undefined) => {
     const report = n2.watch.report();
-    const node = { ...report.node, health, heardMsAgo: 1_900 };
+    const node = { ...report.node, ailment, heardMsAgo: 1_900 };
     return clusterView(n1.watch.report(), [{ report: { ...report, node }, msAgo: 1_000 }]).nodes[1]
       ?.heardMsAgo;
   };
-  t.deepEqual(['ok', 'not responding'].map(heardMsAgo), [0, 2_900]);
+  t.deepEqual([undefined, 'silent'].map(heardMsAgo), [0, 2_900]);
 });

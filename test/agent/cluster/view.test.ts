@@ -228,8 +228,8 @@ test('eventsBetween: reports a leader’s fault before the next leader, and name
     'fault: n3 paused',
     'leader: n2 is leader, term 6 (n1 killed)',
   ]);
-  const health = 'not responding';
-  const died = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, id === 'n1' ? { health } : {}));
+  const silent = { health: 'not responding', ailment: 'silent' };
+  const died = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, id === 'n1' ? silent : {}));
   t.deepEqual(
     describeChanges(calm, died),
     ['leader: n2 is leader, term 6 (n1: not responding)'],

@@ -1,8 +1,9 @@
-// A `bramble` that only prints a made-up status, for the playbooks' decisions.
+// A made-up status of three nodes, and a `bramble` that only prints it.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import type { ClusterStatus } from '#core/index.ts';
 
 export const IDS = ['pi1', 'pi2', 'pi3'];
 
@@ -10,7 +11,10 @@ export const IDS = ['pi1', 'pi2', 'pi3'];
 export type Ailment = Readonly<Record<string, number>> | 'down' | 'cut off' | 'learner';
 
 /** Has only the fields that the previous release prints too. */
-export function statusWith(leader: string | null, ailments: Readonly<Record<string, Ailment>> = {}): object {
+export function statusWith(
+  leader: string | null,
+  ailments: Readonly<Record<string, Ailment>> = {},
+): ClusterStatus {
   const members = IDS.map((id) => ({
     id,
     address: `${id}:7700`,
@@ -25,7 +29,7 @@ export function statusWith(leader: string | null, ailments: Readonly<Record<stri
   });
   // A member that responds to the command counts as reachable here, whatever the leader says.
   const merged = members.map((member) => ({ ...member, reachable: ailments[member.id] !== 'down' }));
-  return { leader, clusterId: 'c1', members: merged, servers };
+  return { leader, clusterId: 'c1', members: merged, servers } as unknown as ClusterStatus;
 }
 
 /** Returns a PATH with that program. Without a status, no server responds. */

@@ -1,9 +1,9 @@
 // Stalled writes and disks, as a command's error names them.
 
 import test from 'ava';
-import { WriteStall } from '../../../core/base/write-stall.ts';
-import type { ClusterStatus } from '../../../core/index.ts';
-import { describeStall, stallOf } from '../../../host/io/stalls.ts';
+import { WriteStall } from '../../core/base/write-stall.ts';
+import type { ClusterStatus } from '../../core/index.ts';
+import { describeStall } from '../../problems/stalls.ts';
 
 type Metrics = Readonly<Record<string, number>>;
 
@@ -37,7 +37,7 @@ test('WriteStall: counts only while entries wait behind an unchanged commit inde
 });
 
 test('describeStall: names the stalled writes and disks, and nothing in a busy, healthy cluster', (t) => {
-  const told = (...metrics: Metrics[]) => describeStall(stallOf(cluster(...metrics)));
+  const told = (...metrics: Metrics[]) => describeStall(cluster(...metrics));
   t.is(told(PENDING, disk(20), disk(900)), null);
   t.is(told(PENDING, disk(30_000)), 'the disk of n2 has stalled');
   t.is(told({ ...PENDING, write_stall_ms: 4_200 }), 'writes have stalled for 4 s');
