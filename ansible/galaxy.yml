@@ -13,6 +13,7 @@ tags: [database, infrastructure, linux, monitoring]
 build_ignore:
   - keys
   - backups
+  - household*
   - monitoring
   - group_vars
   - host_vars

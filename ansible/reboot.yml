@@ -30,13 +30,13 @@
         name: bramble
         tasks_from: preflight
 
-    - name: Check the cluster, and choose the first node
+    - name: Check the cluster, and put the nodes in order
       ansible.builtin.include_role:
         name: bramble
         tasks_from: first
       vars:
         bramble_targets: "{{ groups['bramble'] | select('in', reboot_named or groups['bramble']) | list }}"
-        bramble_leader_is_last: true
+        bramble_package_version: "{{ bramble_own_version }}"
 
     - name: Guard the services
       ansible.builtin.include_role:
@@ -44,14 +44,8 @@
         tasks_from: guard
       when: reboot_named | length == 0 or inventory_hostname in reboot_named
 
-    - name: Order the nodes
-      ansible.builtin.group_by:
-        key: "bramble_reboot_{{ 'leader' if bramble_leader_id == bramble_id else 'followers' }}"
-      changed_when: false
-      when: reboot_named | length == 0 or inventory_hostname in reboot_named
-
 - name: Reboot one node at a time
-  hosts: bramble_first:bramble_reboot_followers:bramble_reboot_leader
+  hosts: bramble_rolling
   become: true
   any_errors_fatal: true
   gather_facts: false
@@ -61,3 +55,14 @@
       ansible.builtin.include_role:
         name: bramble
         tasks_from: reboot
+      when: inventory_hostname in bramble_order
+
+- name: Clean up
+  hosts: bramble
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Remove the program that has checked the cluster
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: program-remove

@@ -29,8 +29,17 @@
         name: bramble
         tasks_from: rollback-check
 
+    - name: Put the nodes in order
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: order
+      vars:
+        bramble_targets: >-
+          {{ groups['bramble'] | zip(groups['bramble'] | map('extract', hostvars, ['bramble_found', 'build']))
+             | selectattr(1, 'in', [bramble_from, '']) | map('first') | list }}
+
 - name: Roll back one node at a time
-  hosts: bramble
+  hosts: bramble_rolling
   become: true
   any_errors_fatal: true
   gather_facts: false

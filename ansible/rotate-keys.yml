@@ -5,6 +5,9 @@
 #   ansible-playbook rotate-keys.yml    the servers use the new key; give keys/client.key to your programs
 #   ansible-playbook rotate-keys.yml    the old key is revoked
 #
+# After the loss of an SD card, add -e rotate_lost_card=true to the first run. The rotation then also replaces the agent token,
+# the API tokens and the backups' SSH key, and names the secrets that only you can replace.
+#
 # If a run is interrupted, site.yml completes it.
 
 - name: Take the next step of the key rotation

@@ -106,3 +106,9 @@
         - not ansible_check_mode and not bramble_site_is_imported | default(false)
         - ansible_play_hosts | length == ansible_play_hosts_all | length
         - inventory_hostname == groups['bramble'] | first
+
+    - name: Name what is left to do
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: left-to-do
+      when: inventory_hostname in groups['bramble']

@@ -1,5 +1,5 @@
 ---
-# Performs a rolling upgrade, an unhealthy node first. Restarts a node only while all others are healthy.
+# Performs a rolling upgrade, an unhealthy node first and the leader last. Restarts a node only while all others are healthy.
 # Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
 # A cluster of a release before the previous one must be stopped as a whole first, and cannot be rolled back.
 #
@@ -36,22 +36,35 @@
         tasks_from: upgrade-begin
 
 - name: Upgrade one node at a time
-  hosts: bramble_first:bramble
+  hosts: bramble_rolling:bramble
   become: true
   any_errors_fatal: true
   gather_facts: false
   serial: 1
   tasks:
-    - name: Upgrade the node
-      ansible.builtin.include_role:
-        name: bramble
-        tasks_from: upgrade
+    - name: Upgrade the node, and explain a failure
+      block:
+        - name: Upgrade the node
+          ansible.builtin.include_role:
+            name: bramble
+            tasks_from: upgrade
+      rescue:
+        - name: Name the rollback
+          ansible.builtin.fail:
+            msg: >-
+              The upgrade has stopped at {{ inventory_hostname }}, for the reason above, and the remaining nodes were not upgraded.
+              Fix the cause and run upgrade.yml again, or run rollback.yml to return the upgraded nodes to their previous package.
 
 - name: Show the next step
   hosts: bramble
   become: true
   gather_facts: false
   tasks:
+    - name: Remove the program that has checked the cluster
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: program-remove
+
     - name: Show the next step
       ansible.builtin.include_role:
         name: bramble

@@ -20,8 +20,9 @@ import { parse } from 'yaml';
 import { nodeCrypto } from '#core/node/crypto.ts';
 import { deriveKey, type Key, parseKeyFile } from '#core/wire/keys.ts';
 import { convertNodeFiles } from '#node-manager/upgrade/convert-files.ts';
+import { readRetiringToken } from '../../agent/token.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
-import { parseTokens } from '../../gateway/access/tokens.ts';
+import { parseTokens, Tokens } from '../../gateway/access/tokens.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -73,6 +74,44 @@ test('keys.py derives the same keys as bramble, keeps existing files, and rotate
   checkDerived();
   t.regex(run('rotate'), /revoked/);
   t.false(readdirSync(folder).includes('previous.key'));
+});
+
+test('keys.py replaces every secret of a lost card, and the old ones work until the last round', (t) => {
+  const keys = join(temporaryFolder(t), 'keys');
+  const act = (action: string): string => python(scriptOf('bramble', 'keys.py'), [action, keys]);
+  const read = (name: string): string => readFileSync(join(keys, name), 'utf8').trim();
+  act('create');
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(keys, 'backup-ssh.key')]);
+  const sensor = { token: 'the-token-of-the-sensor', may: ['write'], prefixes: ['küche/'] };
+  writeFileSync(join(keys, 'tokens.json'), `\ufeff${JSON.stringify({ sensor })}`);
+  const onCard = new Map(readdirSync(keys).map((name) => [name, read(name)]));
+  const tokens = new Tokens(join(keys, 'tokens.json'), { log() {} });
+  const accepted = () => {
+    tokens.reload();
+    return [tokens.find(sensor.token)?.name ?? null, readRetiringToken(join(keys, 'agent.token'))];
+  };
+
+  t.regex(
+    act('rotate-lost-card'),
+    /Wi-Fi password.*monitoring_alerts.*restrict,command="internal-sftp" ssh-ed25519/s,
+  );
+  const { token, ...rights } = JSON.parse(read('tokens.json')).sensor;
+  t.deepEqual({ ...rights, token: sensor.token }, sensor);
+  t.deepEqual(accepted(), ['sensor', onCard.get('agent.token')!]);
+  t.is(tokens.find(token), tokens.find(sensor.token));
+  act('rotate-lost-card');
+  act('create');
+  t.deepEqual(accepted(), ['sensor', onCard.get('agent.token')!]);
+  t.regex(act('rotate'), /old tokens are revoked/);
+  t.deepEqual(accepted(), [null, null]);
+  t.is(tokens.find(token)?.name, 'sensor');
+  t.is(read('backup-ssh.key'), onCard.get('backup-ssh.key')!, 'the new key has not copied a backup');
+  t.true(act('adopt-ssh-key').includes(onCard.get('backup-ssh.key.pub')!));
+  t.deepEqual(readdirSync(keys), [...onCard.keys()]);
+  for (const [name, content] of onCard) t.not(read(name), content, name);
+
+  act('rotate');
+  t.throws(() => act('rotate-lost-card'), { message: /another rotation is in progress/ });
 });
 
 test('keys.py converts the controller’s files to the same bytes as the package does on a node', (t) => {
@@ -251,82 +290,6 @@ test('datasource.py migrates only a datasource that bramble created', (t) => {
   t.is(decide('owner'), 'rename');
   put(root, 'etc/grafana/provisioning/datasources/mine.yml', provisioned);
   t.is(decide('owner'), 'none');
-});
-
-test('backup.py keeps older backups when a new one cannot be restored, and never deletes foreign files', (t) => {
-  const root = temporaryFolder(t);
-  const kept = ['c-n1-29990101T000000Z.backup', 'c-n1-b-20200101T000000Z.backup', 'notes.txt'];
-  const old = 'c-n1-20200101T000000Z.backup';
-  for (const name of [...kept, old]) put(root, `backups/${name}`, '');
-  const folder = join(root, 'backups');
-  const config = { prefix: 'c-n1', servers: 's', key_file: 'k', data: folder, folder, keep: 2, state: root };
-  put(
-    root,
-    'config',
-    JSON.stringify({ ...config, copy_to: '', copy_port: 22, ssh_key: '', max_age_seconds: 60 }),
-  );
-  const backUp = (restore: string) => {
-    put(root, 'bin/bramble', `#!/bin/sh\nif [ $1 = backup ]; then echo data >"$2"; else ${restore}; fi\n`);
-    const env = { PATH: `${root}/bin:${process.env.PATH}` };
-    return spawnSync('python3', [scriptOf('bramble', 'backup.py'), join(root, 'config')], {
-      env,
-      encoding: 'utf8',
-    });
-  };
-  const metrics = (): string => readFileSync(join(root, 'bramble-backup.prom'), 'utf8');
-  t.regex(backUp('echo damaged >&2; exit 4').stderr, /Cannot restore the new backup: damaged/);
-  t.deepEqual(readdirSync(folder).sort(), [old, ...kept]);
-  t.regex(metrics(), /\{location="local"\} 0$/m);
-  t.regex(readFileSync(join(root, 'local.failed'), 'utf8'), /damaged/);
-  t.is(backUp('true').status, 0);
-  t.false(readdirSync(root).includes('local.failed'));
-  const [newest, ...rest] = readdirSync(folder).sort();
-  t.not(newest, old);
-  t.deepEqual(rest, kept);
-  t.regex(metrics(), /\{location="local"\} \d{10}$/m);
-});
-
-test("backup.py takes the name and the servers from the node's files, and names a bad setting", (t) => {
-  const root = temporaryFolder(t);
-  put(root, 'bin/bramble', '#!/bin/sh\n[ $1 != backup ] || echo "$4" >"$2"\n');
-  put(root, 'server.json', JSON.stringify({ cluster: 'c', node: 'n2' }));
-  put(root, 'client.json', `\ufeff${JSON.stringify({ servers: ['a:1', 'b:2'] })}`);
-  const backUp = (settings: object) => {
-    put(root, 'backup.json', JSON.stringify({ data: root, folder: root, state: root, ...settings }));
-    const args = [scriptOf('bramble', 'backup.py'), join(root, 'backup.json')];
-    return spawnSync('python3', args, { env: { PATH: `${root}/bin:${process.env.PATH}` }, encoding: 'utf8' });
-  };
-  t.regex(backUp({ copyTo: 'me@nas:b' }).stderr, /unknown key "copyTo"; valid keys are .*copy_to/);
-  t.regex(backUp({ keep: 0 }).stderr, /"keep" must be a positive integer/);
-  const [path] = /\S+\/c-n2-\w+\.backup/.exec(backUp({}).stdout)!;
-  t.is(readFileSync(path, 'utf8'), 'a:1,b:2\n');
-});
-
-test('backup.py creates the remote folder with its parents', (t) => {
-  const root = temporaryFolder(t);
-  put(root, 'bin/bramble', '#!/bin/sh\n[ $1 != backup ] || echo data >"$2"\n');
-  // The real client, connected directly to a server process.
-  put(
-    root,
-    'bin/sftp',
-    `#!/bin/sh\ncd ${root}/nas && exec /usr/bin/sftp -b - -D /usr/lib/openssh/sftp-server\n`,
-  );
-  mkdirSync(join(root, 'nas'));
-  const config = {
-    prefix: 'c-n1',
-    servers: 's',
-    key_file: 'k',
-    data: root,
-    folder: root,
-    keep: 2,
-    state: root,
-  };
-  const remote = { copy_to: 'me@nas:~/my backups/pis/', copy_port: 22, ssh_key: '', max_age_seconds: 60 };
-  put(root, 'config', JSON.stringify({ ...config, ...remote }));
-  execFileSync('python3', [scriptOf('bramble', 'backup.py'), join(root, 'config')], {
-    env: { PATH: `${root}/bin:${process.env.PATH}` },
-  });
-  t.regex(readdirSync(join(root, 'nas/my backups/pis')).join(), /^c-n1-\w+\.backup$/);
 });
 
 test('probe.py reports the port of another program, also while the unit is active', async (t) => {

@@ -413,6 +413,37 @@ test('guard: a service must be as well after a restart as before it', (t) => {
   );
 });
 
+test('a new node sets up the entries that it can, and lists the others, whereas any other node stops', (t) => {
+  const cases = [true, false].map((isNew) => [['lost', 'app'], 'lost', isNew]);
+  const [fresh, old] = evaluate<object>('scripted_node.run_new_node(*args)', cases);
+  t.like(fresh, {
+    must_stop: false,
+    turns: [UNIT],
+    changed: ['app'],
+    missing: ['Warning: pi1: Cannot set up lost'],
+  });
+  t.like(old, { must_stop: true, problems: ['Cannot set up lost'] });
+});
+
+test('node: moves the services that it holds as planned, and prepares the standbys of the rest', (t) => {
+  const states = { a: 'holding', b: 'holding', c: 'standby' };
+  const moves = [
+    { name: 'a', from: 'pi1', to: 'pi3' },
+    { name: 'c', from: 'pi2', to: 'pi3' },
+    { name: 'stays', from: 'pi1', to: 'pi3' },
+  ];
+  t.deepEqual(
+    evaluate('scripted_node.run_vacate(*args)', [
+      [states, moves],
+      [states, null],
+    ]),
+    [
+      ['move a pi3', 'prepare-move b'],
+      ['prepare-move a', 'prepare-move b'],
+    ],
+  );
+});
+
 test('node: retries for the rows if status fails', (t) => {
   const reads = [null, 'row'].map((row) => [{ process: 'active', row }]);
   const stub = 'setattr(node, "read_units", iter(args).__next__)';

@@ -190,6 +190,8 @@ test.serial(
     t.deepEqual(await running(), [(await on(0, 'cksum </usr/bin/bramble')).trim()]);
     t.notDeepEqual(await running(), released);
     await expectBackups(t);
+    t.deepEqual(await cluster.onAll('ls -d /var/cache/bramble*'), Array(3).fill('/var/cache/bramble\n'));
+    await cluster.onAll(`install -D /usr/bin/bramble ${WORKING_COPY}`);
   },
 );
 
@@ -215,14 +217,13 @@ test.serial(
   'upgrade.yml: stops at the first node that is not ready, and rollback.yml repairs it',
   async (t) => {
     const { cluster, deployment } = setUp();
-    await cluster.onAll(`install -D /usr/bin/bramble ${WORKING_COPY}`);
     const stopped = await deployment.play(
       'upgrade.yml',
       '-e',
       `bramble_version=${BROKEN} bramble_patience=5`,
     );
     t.not(stopped.code, 0);
-    t.regex(stopped.output, /pi\d is not ready[\s\S]*this version is broken/);
+    t.regex(stopped.output, /pi\d is not ready[\s\S]*this version is broken[\s\S]*rollback\.yml/);
     const installed = await cluster.onAll(`dpkg-query --show --showformat '\${Version}' bramble`);
     t.deepEqual(installed.sort(), [PREVIOUS_RELEASE.version, PREVIOUS_RELEASE.version, BROKEN]);
     await deployment.succeed('rollback.yml');

@@ -1,5 +1,5 @@
-// What the playbooks decide from `bramble status`: the order of a rolling operation, and whether a blank node joins. The
-// status is made up, so the tasks change nothing on this machine.
+// How the playbooks use the program's decisions: the order of a rolling change, and whether a blank node joins. The program
+// is a stand-in, so the tasks change nothing on this machine. test/node-manager/rolling has the decisions themselves.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,9 +8,10 @@ import { parse, stringify } from 'yaml';
 import { ROOT } from '../../deploy/build/places.ts';
 import { ANSIBLE_ENVIRONMENT, refuseDeprecations, useAnsible } from '../support/ansible.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
-import { IDS, pathWithStatus, statusWith } from './fake-status.ts';
 
 await useAnsible();
+
+const IDS = ['pi1', 'pi2', 'pi3'];
 
 type Task = { readonly name: string; readonly [field: string]: unknown };
 type Play = Task & { readonly tasks: readonly Task[] };
@@ -19,8 +20,8 @@ const read = <T>(path: string): T[] => parse(readFileSync(join(ROOT, 'ansible', 
 const include = (file: string) => ({ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: file } });
 const say = (text: string) => ({ 'ansible.builtin.debug': { msg: `<${text}>` } });
 
-/** Returns Ansible's output, and what the tasks of `say` have said. */
-async function run(t: ExecutionContext, status: object | null, plays: readonly object[], vars: object = {}) {
+/** `script` is the body of the stand-in. Returns Ansible's output, and what the tasks of `say` have said. */
+async function run(t: ExecutionContext, script: string, plays: readonly object[], vars: object = {}) {
   t.timeout(5 * 60_000);
   const folder = temporaryFolder(t);
   const hosts = Object.fromEntries(IDS.map((id) => [id, { bramble_id: id, bramble_at: `${id}:7700` }]));
@@ -29,10 +30,11 @@ async function run(t: ExecutionContext, status: object | null, plays: readonly o
   writeFileSync(join(folder, 'inventory.yml'), stringify({ bramble: group }));
   const local = plays.map((play) => ({ ...play, become: false, gather_facts: false }));
   writeFileSync(join(folder, 'play.yml'), stringify(local));
+  writeFileSync(join(folder, 'bramble'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   const environment = {
     ...ANSIBLE_ENVIRONMENT,
     ANSIBLE_ROLES_PATH: join(ROOT, 'ansible/roles'),
-    PATH: pathWithStatus(folder, status, 1),
+    PATH: `${folder}:${process.env.PATH}`,
   };
   const args = ['-i', 'inventory.yml', 'play.yml'];
   const { stdout, stderr } = await startProgram(t, 'ansible-playbook', args, { folder, environment }).ended;
@@ -41,59 +43,86 @@ async function run(t: ExecutionContext, status: object | null, plays: readonly o
   return { output, said: [...output.matchAll(/"msg": "<(.*)>"/g)].map(([, text]) => text) };
 }
 
-const TURN = [include('others'), say('{{ inventory_hostname }}')];
+const prints = (value: object, code = 0): string => `echo '${JSON.stringify(value)}'; exit ${code}`;
+const FOUND = { version: '1.0.0', build: 'old', is_current: true, outdated: { server: false } };
 
-function reboot(t: ExecutionContext, status: object, vars: object = {}) {
-  const [check, turns] = read<Play>('reboot.yml') as [Play, Play];
-  const tasks = check.tasks.filter(({ name }) => /first node|Order/.test(name));
-  const plays = [
-    { ...check, tasks },
-    { ...turns, tasks: TURN },
-  ];
-  return run(t, status, plays, vars);
-}
-
-test.serial('reboot.yml takes an unhealthy node first, and otherwise the leader last', async (t) => {
-  const healthy = await reboot(t, statusWith('pi1'));
-  t.deepEqual(healthy.said, ['pi2', 'pi3', 'pi1'], healthy.output);
-  // The made-up node stays unhealthy, so the next one is refused.
-  const stalled = await reboot(t, statusWith('pi1', { pi3: { disk_stalled_ms: 20_000 } }));
-  t.deepEqual(stalled.said, ['pi3'], stalled.output);
-  t.regex(stalled.output, /cannot lose pi2, so it was not stopped.*pi3 has a stalled disk/s);
-});
-
-test.serial('reboot.yml stops no node while another one is unhealthy', async (t) => {
-  const unnamed = await reboot(t, statusWith('pi1', { pi3: 'down' }), { reboot_nodes: 'pi2' });
-  const two = await reboot(t, statusWith('pi1', { pi2: { disk_read_only: 1 }, pi3: 'down' }));
-  for (const { said, output } of [unnamed, two]) {
-    t.deepEqual(said, []);
-    t.regex(output, /cannot lose pi2.*pi3 does not respond/s);
-  }
-});
-
-test.serial('upgrade.yml takes an unhealthy node first, unless that has nothing to upgrade', async (t) => {
-  const upgrade = (status: object, build: string) => {
-    const first = read<Task>('roles/bramble/tasks/upgrade-begin.yml').find(({ name }) =>
-      /first node/.test(name),
-    );
-    const role = {
-      'ansible.builtin.import_role': { name: 'bramble', tasks_from: 'first' },
-      vars: first?.vars,
+test.serial(
+  'reboot.yml follows the planned order, and stops at the first node that may not stop',
+  async (t) => {
+    const script = `case "$1 $2 $3" in
+    'plan-rolling pi1,pi2,pi3 ') ${prints({ leader: 'pi1', unhealthy: [], order: ['pi3', 'pi2', 'pi1'] })} ;;
+    'may-stop pi1,pi2,pi3 pi1') ${prints({ obstacles: ['pi2 has a stalled disk.'] }, 1)} ;;
+    may-stop*) ${prints({ obstacles: [] })} ;;
+    esac`;
+    const [check, turns] = read<Play>('reboot.yml') as [Play, Play];
+    const reboot = (vars: object) => {
+      const tasks = [include('others'), say('{{ inventory_hostname }}')];
+      const plays = [
+        { ...check, tasks: check.tasks.filter(({ name }) => /in order/.test(name)) },
+        { ...turns, tasks: [{ block: tasks, when: turns.tasks[0]?.when }] },
+      ];
+      return run(t, script, plays, { bramble_found: FOUND, ...vars });
     };
-    const turns = read<Play>('upgrade.yml').find(({ serial }) => serial === 1);
-    const plays = [
-      { hosts: 'bramble', any_errors_fatal: true, tasks: [role] },
-      { ...turns, tasks: TURN },
+    const all = await reboot({});
+    t.deepEqual(all.said, ['pi3', 'pi2'], all.output);
+    t.regex(all.output, /cannot lose pi1, so it was not stopped.*pi2 has a stalled disk/s);
+    t.deepEqual((await reboot({ reboot_nodes: 'pi2' })).said, ['pi2']);
+  },
+);
+
+test.serial(
+  'a program without the commands needs the package, except for the order of a rollback',
+  async (t) => {
+    const vars = {
+      bramble_found: { ...FOUND, is_current: false, architecture: 'arm64' },
+      bramble_packages: temporaryFolder(t),
+      bramble_targets: IDS,
+    };
+    const play = (file: string) => [
+      { hosts: 'bramble', any_errors_fatal: true, tasks: [include(file)] },
+      { hosts: 'bramble_rolling', serial: 1, tasks: [say('{{ inventory_hostname }}')] },
     ];
-    return run(t, status, plays, {
-      bramble_build: 'new',
-      bramble_found: { version: '1.0.0', build, outdated: { server: false } },
-    });
+    const refused = await run(t, 'exit 2', play('first'), vars);
+    t.deepEqual(refused.said, []);
+    t.regex(
+      refused.output,
+      /cannot tell whether a node may stop.*_arm64\.deb does not exist.*No node was stopped/,
+    );
+    t.deepEqual((await run(t, 'echo broken', play('order'), vars)).said, IDS);
+  },
+);
+
+test.serial('upgrade.yml names the rollback, whichever step of a node fails', async (t) => {
+  const turns = read<Play>('upgrade.yml').find(({ serial }) => serial === 1);
+  // The package is installed, and its program fails at the first step of the restart.
+  const found = { ...FOUND, build: 'new', units: true, outdated: { server: true } };
+  const { output } = await run(t, 'echo it is broken >&2; exit 1', [{ ...turns }], {
+    bramble_build: 'new',
+    bramble_found: found,
+  });
+  t.regex(output, /it is broken.*stopped at pi1.*rollback\.yml/s);
+  t.notRegex(output, /\[pi2\]/);
+});
+
+test.serial('a failure of the owner’s tasks stops the play, unless the node is new', async (t) => {
+  const tasks = join(temporaryFolder(t), 'household.yml');
+  const install = { name: 'Install it', 'ansible.builtin.fail': {}, when: 'bramble_id == "pi2"' };
+  writeFileSync(tasks, stringify([install, say('ran on {{ inventory_hostname }}')]));
+  const play = (newNode: string) => {
+    const steps = [include('owner'), include('left-to-do'), say('done')];
+    const found = { begun: `{{ bramble_id != "${newNode}" }}`, incomplete: false };
+    const plays = [{ hosts: 'bramble', any_errors_fatal: true, tasks: steps }];
+    return run(t, '', plays, { bramble_tasks: tasks, bramble_found: found });
   };
-  const healthy = await upgrade(statusWith('pi1'), 'old');
-  t.deepEqual(healthy.said, IDS, healthy.output);
-  t.deepEqual((await upgrade(statusWith('pi1', { pi2: 'down' }), 'old')).said, ['pi2']);
-  t.regex((await upgrade(statusWith('pi1', { pi2: 'down' }), 'new')).output, /not healthy.*pi2 does not/s);
+  const replaced = await play('pi2');
+  t.deepEqual(
+    replaced.said.toSorted(),
+    ['done', 'done', 'done', 'ran on pi1', 'ran on pi3'],
+    replaced.output,
+  );
+  t.regex(replaced.output, /pi2: the task \W+Install it.*ansible-playbook -i \S+ site\.yml/s);
+  const running = await play('pi1');
+  t.false(running.said.includes('done'), running.output);
 });
 
 test.serial('site.yml finds the members when status exits with 1, so a blank node joins them', async (t) => {
@@ -104,14 +133,12 @@ test.serial('site.yml finds the members when status exits with 1, so a blank nod
     bramble_client: {},
     bramble_found: { running: '{{ bramble_id != "pi1" }}' },
   };
-  const find = async (status: object | null) =>
-    (await run(t, status, [{ hosts: 'bramble', tasks: [...tasks, report] }], vars)).said;
-  t.deepEqual(await find(statusWith('pi2', { pi2: { write_stall_ms: 20_000 } })), ['3 True']);
-  t.deepEqual(await find(statusWith(null)), ['3 False']);
-  t.deepEqual(
-    await find({ ...statusWith(null), clusterId: '' }),
-    ['0 False'],
-    'the cluster has never formed',
-  );
-  t.deepEqual(await find(null), ['0 False']);
+  const find = async (script: string) =>
+    (await run(t, script, [{ hosts: 'bramble', tasks: [...tasks, report] }], vars)).said;
+  const status = { leader: 'pi2', clusterId: 'c1', members: IDS.map((id) => ({ id })) };
+  t.deepEqual(await find(prints(status, 1)), ['3 True']);
+  t.deepEqual(await find(prints({ ...status, leader: null }, 1)), ['3 False']);
+  const unformed = { ...status, leader: null, clusterId: '' };
+  t.deepEqual(await find(prints(unformed, 1)), ['0 False'], 'the cluster has never formed');
+  t.deepEqual(await find('exit 5'), ['0 False']);
 });

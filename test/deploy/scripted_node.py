@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import json
+import subprocess
 import time
 from typing import Any
 
 import inventory
+import main
 import node
 import play
 import schedule
 import snapshot
 import turn
+from model import Refusal, unit_id
 
 
 def run_plan(units: list[Any], entries: list[Any]) -> dict[str, Any]:
@@ -67,3 +71,39 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
     declaration = {"vip": [], "failover": [{"name": "app"}], "work": []}
     request = {"node": "pi1", "patience": 120, "force": scene.get("force", False), "turn": scene["turn"], "declaration": declaration}
     return {**turn.take_turn(request), "steps": " ".join(steps), "ran_out_of_patience": clock[0] >= 120}
+
+
+def run_new_node(names: list[str], missing: str, is_new: bool) -> dict[str, Any]:
+    """Surveys and finishes a node with these entries of bramble_services, of which the program refuses `missing`."""
+
+    def call_program(command: str, *_: str, request: Any = None) -> tuple[Any, list[str]]:
+        declared = [entry["name"] for entry in request["failover"]] if request else []
+        if missing in declared:
+            raise Refusal(f"Cannot set up {missing}")
+        plan = {"needsRestart": True, "isChanged": True, "files": None, "obstacle": None, "lines": [], "warnings": []}
+        return [{"unit": name if command == "apply-units" else unit_id("failover", name), **plan} for name in declared], []
+
+    node.call_program = call_program
+    snapshot.find_unadopted = snapshot.discard_all = lambda *_: None
+    declaration = {"host": "pi1", "vip": [], "failover": [{"name": name} for name in names], "work": [], "variables": []}
+    request = {"host": "pi1", "node": "pi1", "force": False, "is_check": False, "is_new": is_new, "declaration": declaration}
+    surveyed = main.perform({**request, "action": "survey"})
+    if surveyed["must_stop"]:
+        return surveyed
+    turns = schedule.schedule({"surveys": [surveyed["survey"]]})["turns"]
+    return {**main.perform({**request, "action": "finish", "failed_turn": {}}), "turns": [each["unit"] for each in turns]}
+
+
+def run_vacate(states: dict[str, str], moves: list[Any] | None) -> list[str]:
+    """The commands with which pi1 leaves units in these states. Without `moves`, its program cannot plan any."""
+    commands: list[str] = []
+
+    def read_units(with_rows: bool = True) -> list[Any]:
+        moved = [command.split()[1] for command in commands]
+        return [{"name": name, "folder": "/srv", "state": "standby" if name in moved else state} for name, state in states.items()]
+
+    node.read_units = read_units
+    node.call = lambda *command: subprocess.CompletedProcess(command, 2 if moves is None else 0, json.dumps({"moves": moves}))
+    node.run = lambda *command: commands.append(" ".join(command[3:]))
+    node.vacate({"node": "pi1", "program": "bramble", "pending": ["pi1"], "patience": 1}, read_units())
+    return sorted(commands)

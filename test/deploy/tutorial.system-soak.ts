@@ -10,7 +10,7 @@ import { tableOf } from '../dashboards/grafana-data.ts';
 import { committedDashboard } from '../dashboards/pictures.ts';
 import { Prometheus } from '../dashboards/prometheus.ts';
 import { outputMatches, stepsOf } from '../docs/page.ts';
-import { boot, type Home, host, NAMES, openHome, playSite, subnetOf } from '../support/nodes/home.ts';
+import { boot, type Home, host, NAMES, on, onAll, openHome, play, subnetOf } from '../support/nodes/home.ts';
 import { offerPackages } from '../support/nodes/repository.ts';
 import { eventually, freePort, Scope, startProgram, type Teardown } from '../support/processes.ts';
 
@@ -24,7 +24,7 @@ async function typeBlock(home: Home, block: string): Promise<string> {
     output += await home.laptop.type(
       `set -e; ${command.replace(/^bramble (?=status$|move )/, 'bramble_on_terminal ')}`,
     );
-  return ansible === null ? output : playSite(home, ansible.slice(0, ansible.indexOf('cd ..')));
+  return ansible === null ? output : play(home, ansible.slice(0, ansible.indexOf('cd ..')));
 }
 
 /** Waits until a table or a timeline of the Cluster dashboard has a current row that matches. */
@@ -49,18 +49,27 @@ async function dashboardShows(t: Teardown, home: Home, title: string, row: RegEx
 }
 
 test('the tutorial prints what it shows, and its faults appear on the dashboard', async (t) => {
-  t.timeout(30 * 60_000);
+  t.timeout(45 * 60_000);
   const scope = new Scope();
   t.teardown(scope.close);
   const home = await openHome(scope);
   const { bed, laptop } = home;
   const packages = ['dnsmasq', 'bind9-host', 'mosquitto', 'mosquitto-clients'];
-  await Promise.all(NAMES.map((name) => offerPackages(bed, host(home, name), packages)));
+  const offer = () => Promise.all(NAMES.map((name) => offerPackages(bed, host(home, name), packages)));
+  await offer();
   mkdirSync(join(laptop.folder, 'dist'));
   copyFileSync(home.package, join(laptop.folder, 'dist', basename(home.package)));
 
   const unplug = (name: string) =>
     bed.on(host(home, name), 'sync').then(() => bed.cutPower(host(home, name)));
+  const loseAllCards = async (): Promise<void> => {
+    home.deployment.disconnect();
+    await Promise.all(
+      NAMES.map((name) => bed.cutPower(host(home, name)).then(() => bed.wipe(host(home, name)))),
+    );
+    await Promise.all(NAMES.map((name) => boot(home, name)));
+    await offer();
+  };
   const shows = (title: string, row: RegExp) => dashboardShows(scope, home, title, row);
   const resolves = async () =>
     t.regex(await laptop.type(`host -t A nas.home.arpa ${bed.node(43).address}`), /has address/);
@@ -76,6 +85,7 @@ test('the tutorial prints what it shows, and its faults appear on the dashboard'
     [/mosquitto_sub .*\nbramble status/, () => unplug('pi2')],
     [/^bramble status\n$/, () => shows('Service holder', /mosquitto \(.*\.83\) on pi[13]/)],
     [/^bramble status\n$/, () => boot(home, 'pi2')],
+    [/restore\.yml/, loseAllCards],
   ];
   let block = '';
   const page = readText('docs/tutorial.md').replaceAll('192.168.1.', `${subnetOf(bed.controller)}.`);
@@ -105,4 +115,7 @@ test('the tutorial prints what it shows, and its faults appear on the dashboard'
   t.deepEqual(actions, []);
   await resolves();
   t.is(await laptop.type('bramble kv get greeting'), 'hello\n');
+  await onAll(home, "sed -n 's/^30 2 [* ]* root //p' /etc/cron.d/heating | grep . >job && sh job");
+  t.regex(await on(home, 'pi3', 'bramble read heating'), /^21\n+$/);
+  await shows('Service holder', /mosquitto \(.*\.83\) on pi/);
 });

@@ -15,7 +15,7 @@ import { cachedImage, nodeImage } from '../../support/nodes/image.ts';
 import { eventually } from '../../support/processes.ts';
 
 const WAIT_MS = 180_000;
-const CREATE_CONTAINER = `set -e; mkdir -p image/bin; cd image; cp /usr/bin/busybox bin; ln -sf busybox bin/sh; ln -sf busybox bin/sleep
+export const CREATE_CONTAINER = `set -e; mkdir -p image/bin; cd image; cp /usr/bin/busybox bin; ln -sf busybox bin/sh; ln -sf busybox bin/sleep
 tar -c . | docker import - small
 docker create --name box --network host --volume /srv/box:/data small sh -c 'trap exit TERM; sleep 9999999 & wait'`;
 /** Prints the statuses of a write, and of a lease beyond the token's limit. The nodes have no curl. */
@@ -78,22 +78,25 @@ export class DeclaredCluster {
 
   /** Installs what an owner must provide. The nodes cannot download it. */
   async prepare(node: TestNode): Promise<void> {
+    await this.#installTools(node);
+    if (node.name !== 'pi1') await this.bed.on(node, CREATE_CONTAINER);
+  }
+
+  async #installTools(node: TestNode): Promise<void> {
     const image = await nodeImage();
     const script = join(ROOT, 'test/support/nodes/packages.sh');
     const tools = await cachedImage(`${basename(image)}+iputils-arping`, script, image, 'iputils-arping');
     execFileSync('scp', ['-q', ...this.bed.sshOptions, ...globSync(`${tools}/*.deb`), `pi@${node.address}:`]);
     await this.bed.on(node, 'dpkg --install ~pi/*.deb');
-    if (node.name === 'pi1') return;
-    await installDocker(this.bed, node);
-    await this.bed.on(node, CREATE_CONTAINER);
+    if (node.name !== 'pi1') await installDocker(this.bed, node);
   }
 
-  /** Cuts the power of all these nodes, and starts them with new SD cards. */
+  /** Cuts the power of all these nodes, and starts them with new SD cards, which have Docker but no container. */
   async reflash(nodes: readonly TestNode[]): Promise<void> {
     const { bed } = this;
     this.deployment.disconnect();
     await Promise.all(nodes.map((node) => bed.cutPower(node).then(() => bed.wipe(node))));
-    await Promise.all(nodes.map((node) => bed.start(node).then(() => this.prepare(node))));
+    await Promise.all(nodes.map((node) => bed.start(node).then(() => this.#installTools(node))));
   }
 
   describe(more: object = {}, nodes: readonly TestNode[] = this.nodes): void {

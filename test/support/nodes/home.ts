@@ -2,7 +2,7 @@
 // password.
 
 import assert from 'node:assert';
-import { copyFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageFor, programFor } from '../build.ts';
 import { eventually, type Teardown } from '../processes.ts';
@@ -57,10 +57,12 @@ export async function boot(home: Home, name: string): Promise<void> {
   await until(home, name, 'nmcli device | grep -q "ethernet *connected" && systemctl is-active avahi-daemon');
 }
 
-/** Stands in for the manual's `lines` that run site.yml with the laptop's inventory, and returns its output. */
-export async function playSite({ bed, laptop, deployment }: Home, lines: readonly string[]): Promise<string> {
-  assert.deepEqual(lines, ['cd ansible', 'ansible-playbook site.yml --ask-become-pass']);
-  copyFileSync(join(laptop.folder, 'ansible/inventory.yml'), deployment.inventory);
+/** Stands in for the manual's `lines` that run a playbook with the laptop's inventory, and returns its output. */
+export async function play({ bed, laptop, deployment }: Home, lines: readonly string[]): Promise<string> {
+  const [, playbook, options = ''] =
+    /^cd ansible\nansible-playbook (\S+) --ask-become-pass(.*)$/.exec(lines.join('\n')) ?? [];
+  assert.ok(playbook, lines.join('\n'));
+  cpSync(join(laptop.folder, 'ansible'), deployment.folder, { recursive: true });
   const password = join(laptop.folder, 'password');
   writeFileSync(password, SUDO_PASSWORD);
   const variables = {
@@ -71,7 +73,8 @@ export async function playSite({ bed, laptop, deployment }: Home, lines: readonl
     monitoring_grafana: false,
   };
   const args = ['--become-password-file', password, '-e', JSON.stringify(variables)];
-  const { output } = await deployment.succeed('site.yml', ...args);
+  const given = options.replace('~', laptop.folder).match(/\S+/g) ?? [];
+  const { output } = await deployment.succeed(playbook, ...args, ...given);
   cpSync(join(deployment.folder, 'keys'), join(laptop.folder, 'ansible/keys'), { recursive: true });
   return output;
 }

@@ -14,6 +14,7 @@ bramble_keys: "{{ inventory_dir }}/keys"
 bramble_version: "{{ bramble_own_version }}"
 bramble_packages: "{{ bramble_checkout or inventory_dir }}/dist"
 bramble_patience: 120
+bramble_tasks: ""
 bramble_vips: []
 bramble_services: []
 bramble_workers: []
@@ -33,3 +34,5 @@ reboot_upgrade: false
 reboot_nodes: []
 reboot_allow_outage: false
 reboot_timeout: 600
+
+rotate_lost_card: false

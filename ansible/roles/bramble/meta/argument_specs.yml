@@ -56,6 +56,11 @@ argument_specs:
       bramble_patience:
         description: How many times to poll, a second apart, until a node is ready or the cluster is healthy. A server's recovery does not count.
         type: int
+      bramble_tasks:
+        description: >-
+          A file of your own Ansible tasks, relative to the inventory. Each site.yml and restore.yml runs it as root on each node, once
+          the cluster is ready and before the services are set up. Install their programs and settings there.
+        type: str
       bramble_vips:
         description: >-
           The virtual IP addresses that this node can hold. Each entry has an `address`, and may have `check`, `check_interval`,
@@ -161,7 +166,7 @@ argument_specs:
         description: The maximum random delay of each backup, as a systemd time span. It keeps the nodes from backing up at once.
         type: str
       bramble_backup_keep:
-        description: How many backups each node keeps, both locally and at bramble_backup_copy_to.
+        description: How many scheduled backups each node keeps, both locally and at bramble_backup_copy_to.
         type: int
       bramble_backup_folder:
         description: The node's folder for backups. If it already exists, the user `bramble` must be able to write to it.
@@ -205,6 +210,14 @@ argument_specs:
       restore_confirmed:
         description: Set to `yes` to skip the confirmation prompt.
         type: raw
+  rotate:
+    short_description: Options of rotate-keys.yml
+    options:
+      rotate_lost_card:
+        description: >-
+          Also replace the agent token, the API tokens and the backups' SSH key, and name the other secrets of a lost SD card.
+          The first run of the rotation needs it.
+        type: bool
   remove:
     short_description: Options of reset.yml
     options:

@@ -1,5 +1,5 @@
 ---
-# Configures the backup timer of the Debian package. The package is built with the script and the units in files/.
+# Configures the backup timer of the Debian package.
 
 - name: Set up the SSH key for remote copies
   when: bramble_backup_target != ''
@@ -117,21 +117,19 @@
     enabled: true
     daemon_reload: "{{ bramble_backup_changed }}"
 
+# In the round that has made the key, the destination cannot know it yet.
+- name: Try the SSH key of a rotation
+  ansible.builtin.include_tasks: backup-key.yml
+  when:
+    - bramble_backup_target != '' and (bramble_keys_path ~ '/backup-ssh.next.key') is file
+    - not (bramble_step is defined and bramble_second is search('/next[.]key$'))
+
 # A failure does not stop the play, and a failed copy does not fail site.yml: the destination cannot accept the SSH key
 # before the first run has created it.
-- name: Take a backup to test new settings, or to retry a failed one # noqa: command-instead-of-module
-  ansible.builtin.shell:
-    cmd: |
-      {{ 'true' if bramble_backup_changed else 'systemctl --quiet is-failed bramble-backup' }} || exit 0
-      systemctl start bramble-backup && echo done && exit 0
-      journalctl --sync
-      journalctl _SYSTEMD_INVOCATION_ID="$(systemctl show --property=InvocationID --value bramble-backup)" --output=cat --no-pager
-      cd {{ bramble_backup_state }} && test -e remote.failed && ! test -e local.failed && exit 2
-      exit 1
-  register: bramble_first_backup
-  changed_when: bramble_first_backup.stdout == 'done'
-  failed_when: false
-  throttle: 1
+- name: Test the backups
+  ansible.builtin.include_tasks: backup-test.yml
+  vars:
+    bramble_must_test: "{{ bramble_backup_changed }}"
 
 # Exit code 2 means that only the copy has failed.
 - name: Warn about a failed backup

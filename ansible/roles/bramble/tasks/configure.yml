@@ -6,6 +6,36 @@
     enabled: false
   when: bramble_found.adoptable | default(false)
 
+- name: Mark a new node until all its entries are set up
+  ansible.builtin.copy:
+    content: "site.yml deletes this file once it has set up everything that the inventory declares for this node.\n"
+    dest: /etc/bramble/incomplete
+    owner: root
+    group: root
+    mode: "0644"
+  when: not bramble_found.begun
+
+# These come before the tokens that replace them. The agent and the gateway notice them without a restart.
+- name: Copy the tokens that a rotation retires
+  ansible.builtin.copy:
+    src: "{{ bramble_keys_path }}/{{ item.name }}"
+    dest: "/etc/bramble/{{ item.name }}"
+    owner: "{{ item.owner }}"
+    group: "{{ item.owner }}"
+    mode: "0600"
+  no_log: true
+  loop:
+    - { name: agent.token.retiring, owner: bramble-agent }
+    - { name: tokens.json.retiring, owner: bramble-gateway }
+  when: (bramble_keys_path ~ '/' ~ item.name) is file
+
+- name: Remove the retired tokens
+  ansible.builtin.file:
+    path: "/etc/bramble/{{ item }}"
+    state: absent
+  loop: [agent.token.retiring, tokens.json.retiring]
+  when: (bramble_keys_path ~ '/' ~ item) is not file
+
 - name: Copy the second key of a rotation
   ansible.builtin.copy:
     src: "{{ bramble_second }}"

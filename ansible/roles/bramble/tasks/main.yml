@@ -30,6 +30,8 @@
     bramble_has_leader: "{{ bramble_responses | selectattr('leader') | list | length > 0 }}"
     # The node changes from here on, so a later use of this role must inspect it again.
     bramble_checked: false
+    # What a new node still lacks, for the final report.
+    bramble_missing_lines: []
   vars:
     bramble_responses: >-
       {{ bramble_nodes | map('extract', hostvars, 'bramble_status') | map(attribute='stdout', default='') | select
@@ -113,8 +115,22 @@
     - name: Set up or remove the backup timer
       ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"
 
+- name: Run the owner's tasks
+  ansible.builtin.include_tasks: owner.yml
+  when: bramble_tasks_path != ''
+
 - name: Set up or remove addresses, services and workers
   ansible.builtin.include_tasks: services.yml
+
+- name: Record that a new node is complete
+  ansible.builtin.file:
+    path: /etc/bramble/incomplete
+    state: absent
+  when: bramble_is_new and bramble_missing_lines | length == 0
+
+- name: Name what is left to do, unless the playbook ends with that
+  ansible.builtin.include_tasks: left-to-do.yml
+  when: not bramble_reports_last | default(false)
 
 - name: Make the changes durable
   ansible.builtin.include_role:

@@ -60,8 +60,9 @@
 - name: Report the removed members
   ansible.builtin.debug:
     msg: >-
-      {{ item }} is no longer a member. Its server still runs, but no client uses it. Power the node off.
+      {{ item }} is no longer a member. If its server still runs, no client uses it. Power the node off.
       {{ bramble_removed.results | selectattr('item', 'eq', item) | map(attribute='stderr_lines', default=[]) | flatten
-         | reject('eq', 'Removed ' ~ item ~ '.') | join(' ') | default('The members have all the data.', true) }}
+         | select('match', 'Warning') | join(' ') | default('The members have all the data.', true) }}
       Reflashing it would erase its backups and your own files, so copy those first.
+      If its SD card is lost, replace the secrets on it with rotate-keys.yml -e rotate_lost_card=true.
   loop: "{{ bramble_gone }}"

@@ -22,11 +22,8 @@
       - "For a guided tour of six faults (add -K if sudo needs a password):"
       - "  ansible-playbook {{ bramble_inventory_options }}{{ bramble_faults_playbook }}"
       - ""
-    bramble_inventory_options: >-
-      {{ '' if ansible_inventory_sources | map('realpath') | list == query('ansible.builtin.config', 'DEFAULT_HOST_LIST') | flatten | map('realpath') | list
-         else ansible_inventory_sources | map('quote') | map('regex_replace', '^(.+)$', '-i \1 ') | join }}
     bramble_faults_playbook: >-
-      {{ 'bramble.cluster.faults' if (role_path ~ '/../../MANIFEST.json') is file
+      {{ 'bramble.cluster.faults' if bramble_is_collection
          else (role_path ~ '/../../faults.yml') | realpath | relpath | quote }}
     # Only a checkout is sure to have the command on this machine.
     bramble_has_command: "{{ bramble_checkout != '' and (bramble_checkout ~ '/node_modules/.bin/bramble') is file }}"

@@ -5,15 +5,16 @@
 - name: Check that the cluster can lose the node
   vars:
     bramble_spared: "{{ bramble_stops | default(inventory_hostname) }}"
-    bramble_question: "{{ {'ids': bramble_ids, 'target': hostvars[bramble_spared].bramble_id if bramble_spared else none} }}"
+    bramble_observer: "{{ bramble_nodes | reject('eq', bramble_spared) | first }}"
   block:
     # The node itself may be cut off from the others.
     - name: Wait until the other nodes are healthy
       ansible.builtin.command:
-        argv: [python3, "-", "{{ bramble_question | to_json }}"]
-        stdin: "{{ lookup('ansible.builtin.file', 'obstacles.py') }}"
+        argv: >-
+          {{ [hostvars[bramble_observer].bramble_program | default('bramble'), 'may-stop', bramble_ids | join(',')]
+             + ([hostvars[bramble_spared].bramble_id | string] if bramble_spared else []) }}
       environment: "{{ bramble_client }}"
-      delegate_to: "{{ bramble_nodes | reject('eq', bramble_spared) | first }}"
+      delegate_to: "{{ bramble_observer }}"
       check_mode: false
       register: bramble_others
       changed_when: false

@@ -134,6 +134,8 @@
         otherwise: Each name in bramble_services and bramble_workers must be up to 64 letters, digits, dots, dashes and underscores.
       - ok: "{{ bramble_declared | reject('match', 'bramble-vip@') | unique(true) | list | length == bramble_unit_names | length }}"
         otherwise: bramble_services or bramble_workers has two entries with the same name.
+      - ok: "{{ bramble_tasks_path == '' or bramble_tasks_path is file }}"
+        otherwise: bramble_tasks names {{ bramble_tasks_path }}, which is not a file on this machine. Copy it there, or remove the variable.
       - ok: "{{ bramble_package_problem == '' }}"
         otherwise: "{{ bramble_package_problem }}"
       - ok: "{{ not bramble_backup | bool or bramble_found.schedule | default(true) }}"

@@ -36,7 +36,7 @@
           upgrade: dist
           cache_valid_time: 0
 
-- name: Prepare the moves of the node's services
+- name: Move the node's services to nodes that are done, or prepare their standbys
   ansible.builtin.include_tasks: units.yml
   vars:
     bramble_request: { action: prepare, rows: "{{ bramble_result.rows | default({}) }}" }

@@ -32,6 +32,7 @@
     state: absent
   loop:
     - "{{ bramble_cache }}"
+    - "{{ bramble_trial }}"
     - /etc/systemd/system/bramble-gateway.service.d
     - /var/lib/bramble-before-restore
     - /var/backups/bramble

@@ -14,6 +14,14 @@
 - name: Roll back the node
   when: bramble_back != ''
   block:
+    # The earlier program may be unable to plan these moves. The present one may be broken, which only costs a second move.
+    - name: Move the node's services to nodes that are done # noqa: ignore-errors
+      ansible.builtin.import_tasks: units-call.yml
+      vars:
+        bramble_request: { action: prepare, rows: {} }
+      when: bramble_found.units | default(false) and not ansible_check_mode
+      ignore_errors: true
+
     - name: Install the earlier package
       ansible.builtin.include_tasks: unpack.yml
       vars:

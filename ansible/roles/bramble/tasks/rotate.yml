@@ -12,6 +12,11 @@
     fail_msg: "{{ inventory_hostname }} lacks the keys of the previous step, or has not restarted since. Run site.yml first."
     quiet: true
 
+- name: Check that the node can accept old and new tokens together
+  ansible.builtin.fail:
+    msg: "{{ inventory_hostname }} would refuse the old tokens at once, before your programs have the new ones. Run upgrade.yml first."
+  when: rotate_lost_card | bool and not bramble_found.is_current
+
 # Only the second step changes the key that the units use.
 - name: Guard the services
   ansible.builtin.include_tasks: guard.yml
@@ -19,7 +24,11 @@
 
 - name: Take the next step
   ansible.builtin.command:
-    argv: ["{{ ansible_playbook_python }}", "{{ role_path }}/files/keys.py", rotate, "{{ bramble_keys_path }}"]
+    argv:
+      - "{{ ansible_playbook_python }}"
+      - "{{ role_path }}/files/keys.py"
+      - "{{ 'rotate-lost-card' if rotate_lost_card | bool else 'rotate' }}"
+      - "{{ bramble_keys_path }}"
   delegate_to: localhost
   become: false
   vars:

@@ -5,17 +5,30 @@
   ansible.builtin.import_tasks: units.yml
   vars:
     bramble_step_name: find what would change
-    bramble_request: { action: survey, declaration: "{{ bramble_declaration }}", is_installed: "{{ bramble_found.version != '' }}" }
+    bramble_request:
+      action: survey
+      declaration: "{{ bramble_declaration }}"
+      is_installed: "{{ bramble_found.version != '' }}"
+      is_new: "{{ bramble_is_new }}"
 
 - name: Record what would change
   ansible.builtin.set_fact:
     bramble_changes: "{{ bramble_result.survey }}"
 
+- name: Put the nodes with outdated units in order
+  ansible.builtin.include_tasks: order.yml
+  when: bramble_targets | length > 0
+  vars:
+    bramble_targets: "{{ bramble_nodes | map('extract', hostvars, 'bramble_changes') | selectattr('has_outdated') | map(attribute='host') | list }}"
+
 - name: Put the changes in order
   ansible.builtin.import_tasks: units-call.yml
   vars:
     bramble_step_name: put the changes in order
-    bramble_request: { action: schedule, surveys: "{{ bramble_nodes | map('extract', hostvars, 'bramble_changes') | list }}" }
+    bramble_request:
+      action: schedule
+      surveys: "{{ bramble_nodes | map('extract', hostvars, 'bramble_changes') | list }}"
+      order: "{{ bramble_order | default([]) }}"
   run_once: true
 
 - name: Record the plan
@@ -53,7 +66,16 @@
       ansible.builtin.import_tasks: units.yml
       vars:
         bramble_step_name: complete the changes, or undo one that has failed
-        bramble_request: { action: finish, declaration: "{{ bramble_declaration }}", failed_turn: "{{ bramble_failed_turn }}" }
+        bramble_request:
+          action: finish
+          declaration: "{{ bramble_declaration }}"
+          failed_turn: "{{ bramble_failed_turn }}"
+          is_new: "{{ bramble_is_new }}"
+
+    - name: Record the entries that a new node cannot run yet
+      ansible.builtin.set_fact:
+        bramble_missing_lines: "{{ bramble_missing_lines | default([]) + bramble_result.missing }}"
+      when: bramble_result.missing | default([]) | length > 0
 
 - name: Report the services, unless the playbook ends with that
   ansible.builtin.include_tasks: services-report.yml

@@ -5,7 +5,11 @@
   ansible.builtin.import_tasks: units-call.yml
   vars:
     bramble_step_name: "{{ bramble_turn.unit | default('outdated units') }} on {{ bramble_turn.host }}"
-    bramble_request: { action: "{{ bramble_turn.action }}", turn: "{{ bramble_turn }}", declaration: "{{ bramble_declaration }}" }
+    bramble_request:
+      action: "{{ bramble_turn.action }}"
+      turn: "{{ bramble_turn }}"
+      declaration: "{{ bramble_declaration }}"
+      is_new: "{{ bramble_is_new }}"
   when: inventory_hostname == bramble_turn.host and bramble_failed_turn | length == 0
 
 - name: Record that the turn has failed

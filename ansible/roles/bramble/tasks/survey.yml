@@ -63,6 +63,9 @@
       units=$({ ls /etc/systemd/system/*.wants; systemctl list-units --plain 'bramble-*@*'; } 2>/dev/null \
         | grep -Eq 'bramble-(vip|failover|work)@' && test -n "$version" && echo true || echo false)
       unsaved=$(ls /run/bramble-*/*/unsaved >/dev/null 2>&1 && echo true || echo false)
+      # The previous release lacks the commands of a rolling change, and accepts no retiring tokens.
+      is_current=$(timeout 60 bramble may-stop --help >/dev/null 2>&1 && echo true || echo false)
+      incomplete=$(test -e /etc/bramble/incomplete && echo true || echo false)
       root=$(test "$(id -u)" = 0 && echo true || echo false)
       printf '{"architecture":"%s","version":"%s","build":"%s","previous":"%s","since":"%s","key":"%s","running":%s,' \
         "$(dpkg --print-architecture)" "$version" "${build%% *}" "$previous" "$since" "${key%% *}" "$running"
@@ -70,6 +73,7 @@
       printf '"previous_supports":%s,' "${previous_supports:-null}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
+      printf '"is_current":%s,"incomplete":%s,' "$is_current" "$incomplete"
       printf '"adoptable":%s,"unit_settings":%s,"backup":%s,' "$adoptable" "$unit_settings" "$backup_config"
       printf '"units":%s,"unsaved":%s,"client":%s,' "$units" "$unsaved" "$(settings /etc/bramble/client.json 2>/dev/null)"
       printf '"outdated":{"server":%s,"agent":%s},"config":%s,"agent":%s}' "$server" "$agent" "$config" "$agent_config"

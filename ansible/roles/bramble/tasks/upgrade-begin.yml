@@ -9,8 +9,9 @@
   ansible.builtin.meta: end_play
   when: bramble_is_stopped and ansible_check_mode
 
-- name: Check the cluster, and choose the first node
+- name: Check the cluster, and put the nodes in order
   ansible.builtin.include_tasks: first.yml
+  when: not bramble_is_stopped
   vars:
     # An upgrade cannot repair a blank node, which needs site.yml.
     bramble_targets: >-

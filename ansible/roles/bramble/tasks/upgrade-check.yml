@@ -30,7 +30,6 @@
   when: bramble_needs_package | default(false) and bramble_found.build != bramble_build and bramble_is_new_enough
   check_mode: false
   vars:
-    bramble_trial: /var/cache/bramble-trial
     bramble_is_new_enough: "{{ bramble_package_version is version(bramble_oldest_version, '>=') }}"
   block:
     - name: Copy the package for the check
@@ -70,10 +69,7 @@
         bramble_lines: "{{ bramble_output[:-1] if bramble_trial_result.rc | default(1) == 0 else bramble_output }}"
   always:
     - name: Remove the copy
-      ansible.builtin.file:
-        path: "{{ bramble_trial }}"
-        state: absent
-      changed_when: false
+      ansible.builtin.import_tasks: program-remove.yml
 
 - name: Check that this release can take the node and the inventory over
   ansible.builtin.debug:

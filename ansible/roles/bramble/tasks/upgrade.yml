@@ -3,10 +3,6 @@
 
 - name: Upgrade the node
   when: bramble_found.build != bramble_build
-  vars:
-    bramble_advice: >-
-      The remaining nodes were not upgraded. rollback.yml returns {{ inventory_hostname }} to
-      {{ bramble_found.version }}.
   block:
     # The package's installation reloads systemd.
     - name: Migrate the gateway's settings

@@ -8,6 +8,11 @@ bramble_own_version: >-
      else (lookup('ansible.builtin.file', role_path ~ '/../../MANIFEST.json') | from_json).collection_info.version
      if (role_path ~ '/../../MANIFEST.json') is file
      else (lookup('ansible.builtin.file', role_path ~ '/../../galaxy.yml') | from_yaml).version }}
+bramble_is_collection: "{{ (role_path ~ '/../../MANIFEST.json') is file }}"
+# The options with which a command in a message finds this inventory.
+bramble_inventory_options: >-
+  {{ '' if ansible_inventory_sources | map('realpath') | list == query('ansible.builtin.config', 'DEFAULT_HOST_LIST') | flatten | map('realpath') | list
+     else ansible_inventory_sources | map('quote') | map('regex_replace', '^(.+)$', '-i \1 ') | join }}
 
 # Paths on the controller may be relative or start with ~.
 bramble_base: "{{ playbook_dir if bramble_checkout else inventory_dir }}"
@@ -25,6 +30,10 @@ bramble_installs: >-
 bramble_package_version: "{{ bramble_version | string | trim | regex_replace('^v', '') }}"
 bramble_package: "{{ bramble_packages_path }}/bramble_{{ bramble_package_version }}_{{ bramble_found.architecture }}.deb"
 bramble_cache: /var/cache/bramble
+# Where a package is unpacked, so that its program can run without being installed.
+bramble_trial: /var/cache/bramble-trial
+# The program that plans a rolling change. program.yml replaces it.
+bramble_program: bramble
 
 # The previous release. These playbooks manage no older one, and a rolling upgrade begins at it.
 bramble_oldest_version: 0.16.0
@@ -102,6 +111,10 @@ bramble_declared: >-
   {% set units = [] %}{% for template in ['vip', 'failover', 'work'] %}{% for entry in bramble_declaration[template] %}{%
   set _ = units.append('bramble-' ~ template ~ '@' ~ entry['address' if template == 'vip' else 'name'] ~ '.service')
   %}{% endfor %}{% endfor %}{{ units }}
+bramble_tasks_path: >-
+  {{ [inventory_dir | default(playbook_dir, true), bramble_tasks | trim | expanduser] | path_join if bramble_tasks | default('', true) | trim else '' }}
+# A node is new from its first start, or from a restore, until a play has set up all its entries. configure.yml marks it.
+bramble_is_new: "{{ not bramble_found.begun or bramble_found.incomplete }}"
 bramble_only_warns: "{{ bramble_force_restart | bool or bramble_recovers | default(false) }}"
 # `bramble_lines` as a message. The YAML output would break a list's long lines, and with them the commands in them.
 bramble_message: >-

@@ -69,7 +69,7 @@ def record(_: Json) -> Json:
 
 def prepare(request: Json) -> Json:
     """Shortens the outages of a reboot. It passes `rows` on to the wait after that reboot."""
-    node.prepare_moves(node.read_units(with_rows=False))
+    node.vacate(request, node.read_units(with_rows=False))
     return {"rows": request["rows"]}
 
 
@@ -135,7 +135,7 @@ def restart(request: Json) -> Json:
     changed = [unit["id"] for unit in due]
     before = request.get("rows") or (record(request)["rows"] if due else {})
     if changed:
-        node.prepare_moves(due)
+        node.vacate(request, due)
         run("systemctl", "restart", "--", *changed)
     notes = node.release_adopted(reconfigured)
     watched = [unit for unit in units if unit in due or (request.get("rows") and is_in_use(unit))]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from inventory import Entry, declare
-from model import LISTS, Plan, Refusal, Unit, call, is_running, run, sync_settings, unit_id
+from model import LISTS, Json, Plan, Refusal, Unit, call, is_running, run, sync_settings, unit_id
 
 BASELINE_SECONDS = 20
 # The command limits its own wait to a minute, unless the cluster stops responding.
@@ -56,6 +57,32 @@ def apply(host: str, entries: list[Entry]) -> tuple[list[str], list[str]]:
     """Writes the settings, and starts nothing. Returns the changed units, and the program's messages."""
     outcomes, messages = call_program("apply-units", request=declare(host, entries))
     return [outcome["unit"] for outcome in outcomes if outcome["isChanged"]], messages
+
+
+def sort_out(entries: list[Entry], attempt: Callable[[list[Entry]], object]) -> dict[str, str]:
+    """Why the program refuses each entry that it does, by unit. It stops at its first refusal, so it gets them one by one."""
+    refusals = {}
+    for entry in entries:
+        try:
+            attempt([entry])
+        except Refusal as refusal:
+            refusals[entry.id] = str(refusal)
+    return refusals
+
+
+def vacate(request: Json, units: list[Unit]) -> None:
+    """Before these units stop in a rolling change, moves their services as the program plans. A failure only costs a second move."""
+    held = {unit["name"] for unit in units if unit["state"] == "holding"}
+    if not held:
+        return
+    planned = call("timeout", str(PREPARATION_SECONDS), request["program"], "plan-rolling", ",".join(request["pending"]))
+    moves = json.loads(planned.stdout)["moves"] if planned.returncode == 0 else []
+    limit = str(PREPARATION_SECONDS + int(request["patience"]))
+    with ThreadPoolExecutor() as pool:
+        for move in moves:
+            if move["from"] == request["node"] and move["name"] in held:
+                pool.submit(run, "timeout", limit, "bramble", "move", move["name"], move["to"])
+    prepare_moves([unit for unit in read_units(with_rows=False) if unit["name"] in held])
 
 
 def prepare_moves(units: list[Unit]) -> None:

@@ -55,6 +55,18 @@ def describe_candidate(request: Json, entry: Entry, plan: Plan, unit: Unit | Non
     }
 
 
+def plan_entries(request: Json, entries: dict[str, Entry]) -> tuple[dict[str, Plan], dict[str, str]]:
+    """Returns the plans, and why each entry without one must wait. Only a new node goes on without some of its entries."""
+    host = request["declaration"]["host"]
+    try:
+        return node.plan(host, list(entries.values())), {}
+    except Refusal:
+        if not request.get("is_new"):
+            raise
+    refusals = node.sort_out(list(entries.values()), lambda one: node.plan(host, one))
+    return node.plan(host, [entry for name, entry in entries.items() if name not in refusals]), refusals
+
+
 def survey(request: Json) -> Json:
     """Finds what the inventory would change on this node, and changes nothing."""
     declaration = request["declaration"]
@@ -74,13 +86,15 @@ def survey(request: Json) -> Json:
         found["lines"] = [f"Start {name}, once bramble is installed." for name in entries]
         return {"survey": found, "changed": list(entries)}
     try:
-        plans = node.plan(host, list(entries.values()))
+        plans, refusals = plan_entries(request, entries)
     except Refusal as refusal:
         if not request["is_check"]:
             raise
         # In a real run, the owner's earlier tasks may install what is missing.
         found["warnings"].append(f"a real run would stop here. {refusal}")
         return {"survey": found}
+    found["lines"] += [f"Leave out {entries[name].name} for now. {reason}" for name, reason in refusals.items()]
+    entries = {name: entry for name, entry in entries.items() if name not in refusals}
     units = {unit["id"]: unit for unit in node.read_units()}
     leaving = find_leaving(list(units.values()), declaration)
     formers = {name: find_former(entry, leaving) for name, entry in entries.items() if name not in units or not is_running(units[name])}
@@ -131,16 +145,25 @@ def remove(request: Json) -> Json:
 
 
 def finish(request: Json) -> Json:
-    """Undoes the change of a failed turn, or else writes the changes that need no restart."""
+    """Undoes the change of a failed turn, or else writes the changes that need no restart. Lists what a new node is `missing`."""
     host, entries, failed = request["declaration"]["host"], read_entries(request["declaration"]), request["failed_turn"]
-    if not failed:
-        changed, notes = node.apply(host, list(entries.values()))
+    changed: list[str] = []
+    notes: list[str] = []
+    refusals: dict[str, str] = {}
+
+    def apply(some: list[Entry]) -> None:
+        units, messages = node.apply(host, some)
+        changed.extend(units)
+        notes.extend(messages)
+
+    if not failed and request.get("is_new"):
+        refusals = node.sort_out(list(entries.values()), apply)
+    elif not failed:
+        apply(list(entries.values()))
     elif host in failed.get("undo_on", []):
         changed, notes = [failed["unit"]], snapshot.restore(entries[failed["unit"]])
-    else:
-        changed, notes = [], []
     snapshot.discard_all()
-    return {"changed": changed, "notes": notes}
+    return {"changed": changed, "notes": notes, "missing": [f"Warning: {host}: {reason}" for reason in refusals.values()]}
 
 
 def describe_outcome(entry: Entry, row: Row | None) -> list[str]:

@@ -150,5 +150,7 @@ def schedule(request: Json) -> Json:
             warnings.append(f"No node can start {name}. {' '.join(by_hosts(obstacles))}")
     if is_complete:
         warnings += [f"No host has an entry for {unit} any more, so it stops on all of them." for unit in ending if unit not in services]
-    turns += [{"action": "restart", "host": survey["host"]} for survey in surveys if survey["has_outdated"]]
+    places = {host: at for at, host in enumerate(request.get("order", []))}
+    outdated = sorted((survey["host"] for survey in surveys if survey["has_outdated"]), key=lambda host: places.get(host, 0))
+    turns += [{"action": "restart", "host": host} for host in outdated]
     return {"lines": lines, "warnings": [f"Warning: {each}" for each in warnings], "problems": problems, "turns": turns}

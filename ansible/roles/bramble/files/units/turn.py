@@ -29,6 +29,7 @@ class NodeTurn:
         self.turn: Turn = request["turn"]
         self.member: str = request["node"]
         self.is_forced: bool = request["force"]
+        self.is_new: bool = request.get("is_new", False)
         self.patience = int(request["patience"])
         self.entry = read_entries(request["declaration"])[self.turn["unit"]]
         self.is_worker = self.entry.template == "work"
@@ -172,6 +173,9 @@ class NodeTurn:
         try:
             problem = self.change(before)
         except (Refusal, OSError) as error:
+            # A plan does not find everything that a new node lacks, such as a folder's owner. The play's end lists it.
+            if self.is_new and before is None and not self.changed and isinstance(error, Refusal):
+                return {}
             problem, is_refused = str(error), True
         if problem and undo_on:
             self.notes = snapshot.restore(self.entry)
