@@ -14,8 +14,11 @@ sys.path.insert(0, str(Path(__file__).parents[2] / "clients" / "python" / "src")
 import bramble
 
 
-def run(job: dict[str, Any]) -> int:
-    client = bramble.Client(f"http://{job['gateway']}")
+def run(client: bramble.Client, job: dict[str, Any]) -> int:
+    if job["type"] == "query":
+        query = {name: value for name, value in job["query"].items() if name != "logs"}
+        period = {name: datetime.fromisoformat(query[name]) for name in ("since", "until") if name in query}
+        return len(client.read(job["log"], **{**query, **period}))
     if job["type"] == "import":
         with open(job["file"], "rb") as lines:
             return client.append_all(job["log"], lines).appended
@@ -29,6 +32,10 @@ def run(job: dict[str, Any]) -> int:
     return sum(sizes)
 
 
+given = json.loads(sys.argv[1])
+connected = bramble.Client(f"http://{given['gateway']}")
+if given["type"] == "query":
+    connected.read(given["log"], limit=1)
 started_at = time.perf_counter()
-count = run(json.loads(sys.argv[1]))
+count = run(connected, given)
 print(json.dumps({"records": count, "seconds": time.perf_counter() - started_at}))

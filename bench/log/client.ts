@@ -5,7 +5,7 @@ import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { BATCH_RECORDS_MAX } from '#core/base/limits.ts';
 import { type Client, connect } from '#core/index.ts';
-import type { Job, JobResult } from './job.ts';
+import type { Job, JobResult, Query } from './job.ts';
 
 /** Bounds the run on a disk with slow syncs. */
 const SINGLY_MS_MAX = 5_000;
@@ -20,6 +20,21 @@ function* linesOf(file: string): Generator<Uint8Array> {
     yield bytes.subarray(start, end);
     start = end;
   }
+}
+
+async function runQuery(client: Client | null, { logs, ...query }: Query): Promise<number> {
+  if (client === null)
+    return countRecords(
+      Object.entries(query)
+        .map((entry) => entry.join('='))
+        .join('&'),
+    );
+  const [since, until] = [query.since, query.until].map((time) =>
+    time === undefined ? time : new Date(time),
+  );
+  let count = 0;
+  for await (const _record of client.tail(logs, { ...query, since, until })) count += 1;
+  return count;
 }
 
 async function withLibrary(client: Client): Promise<number> {
@@ -86,8 +101,14 @@ const client =
   process.argv[2] === 'library'
     ? await connect({ servers: job.servers, keyFile: job.keyFile as string })
     : null;
+// A short query would otherwise measure the handshake.
+if (job.query !== undefined) await runQuery(client, { logs: job.query.logs, limit: 1 });
 const startedAt = performance.now();
-const records = await (client === null ? withHttp() : withLibrary(client));
+const records = await (job.query
+  ? runQuery(client, job.query)
+  : client === null
+    ? withHttp()
+    : withLibrary(client));
 const result: JobResult = { records, seconds: (performance.now() - startedAt) / 1_000 };
 process.stdout.write(`${JSON.stringify(result)}\n`);
 await client?.close();

@@ -2,9 +2,21 @@
 
 export const CONSUMER_BATCH = 1_000;
 
+/** A read, with the options of the library. Its times are in RFC 3339. */
+export interface Query {
+  readonly logs: readonly string[];
+  readonly since?: string;
+  readonly until?: string;
+  readonly last?: number;
+  readonly limit?: number;
+  readonly reverse?: true;
+  readonly csv?: true;
+}
+
 export interface Job {
   /** `consume-singly` commits each record, and stops after CONSUMER_BATCH of them or a few seconds. */
-  readonly type: 'import' | 'read' | 'consume' | 'consume-singly';
+  readonly type: 'import' | 'read' | 'consume' | 'consume-singly' | 'query';
+  readonly query?: Query;
   readonly log: string;
   /** The lines to import, and their number. */
   readonly file: string;

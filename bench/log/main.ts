@@ -17,13 +17,23 @@ import { PAGE_FILE, replaceSection } from '../report.ts';
 import { buildBinary, startSystem } from '../systems.ts';
 import { CONSUMER_BATCH, type Job } from './job.ts';
 import { PATHS, type Path, runJob } from './paths.ts';
-import { LOG_HEADING, type LogSample, logSection } from './report.ts';
+import {
+  fillLogs,
+  QUERIES_HEADING,
+  QUERY_PATHS,
+  type QuerySample,
+  queryRows,
+  querySection,
+} from './queries.ts';
+import { LOG_HEADING, type LogRun, type LogSample, logSection } from './report.ts';
 
 const USAGE = `Usage: npm run bench:log      imports, reads by time and batched consumers
 
+  --queries       instead time reads by period, backwards, merged and as CSV
   --report        also write the figures into docs/internals/benchmarks.md
   --rounds N      default 3
   --lines N,…     default 10000,100000; from 4096 to 100000
+                  with --queries: default 10000,1000000; up to 10000000
   --only PATH,…   of ${PATHS.join(', ')}
   --loopback      run the servers on loopback, even as root
 `;
@@ -34,20 +44,24 @@ const { values } = readOptions(USAGE, {
   options: {
     report: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '3' },
-    lines: { type: 'string', default: '10000,100000' },
-    only: { type: 'string', default: PATHS.join() },
+    queries: { type: 'boolean', default: false },
+    lines: { type: 'string' },
+    only: { type: 'string' },
     loopback: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
 const rounds = Number(values.rounds);
-const sizes = values.lines.split(',').map(Number);
-const wanted = values.only.split(',');
+const sizes = (values.lines ?? (values.queries ? '10000,1000000' : '10000,100000')).split(',').map(Number);
+const offered: readonly Path[] = values.queries ? QUERY_PATHS : PATHS;
+const wanted = values.only?.split(',') ?? offered;
 const isValid =
   Number.isInteger(rounds) &&
   rounds > 0 &&
-  sizes.every((lines) => Number.isInteger(lines) && lines >= 4_096 && lines <= 100_000) &&
-  wanted.every((name) => PATHS.some((path) => path === name));
+  sizes.every(
+    (lines) => Number.isInteger(lines) && lines >= 4_096 && lines <= (values.queries ? 1e7 : 1e5),
+  ) &&
+  wanted.every((name) => offered.some((path) => path === name));
 if (values.help || !isValid) {
   (values.help ? process.stdout : process.stderr).write(USAGE);
   process.exit(values.help ? 0 : 2);
@@ -57,8 +71,8 @@ if (values.help || !isValid) {
 const natsProblem = wanted.includes('NATS') ? build(NATS) : null;
 if (natsProblem !== null && !isInNamespaces()) process.stdout.write(`Skipping NATS: ${natsProblem}\n`);
 const paths = PATHS.filter((path) => wanted.includes(path) && (path !== 'NATS' || natsProblem === null));
-if (values.report && paths.length < PATHS.length) {
-  process.stderr.write(`Cannot write the report: it needs all of ${PATHS.join(', ')}\n`);
+if (values.report && paths.length < offered.length) {
+  process.stderr.write(`Cannot write the report: it needs all of ${offered.join(', ')}\n`);
   process.exit(2);
 }
 const binary = await buildBinary();
@@ -123,24 +137,77 @@ async function measure(path: Path, lines: number, round: number): Promise<LogSam
   return samples;
 }
 
-// Round 0 warms up the servers and the gateway.
-for (const path of paths) await measure(path, (path === 'library' ? Math.max : Math.min)(...sizes), 0);
-const [startedAt, otherCpuBefore] = [performance.now(), otherCpuSeconds()];
-const samples: LogSample[] = [];
-for (let round = 1; round <= rounds; round++)
-  for (const lines of sizes) for (const path of paths) samples.push(...(await measure(path, lines, round)));
-const section = logSection({
-  machine: describeMachine(folder),
-  versions: softwareVersions(),
-  network: network.name,
-  rounds,
-  otherCpuPercent: Math.max(
-    0,
-    (1e5 * (otherCpuSeconds() - otherCpuBefore)) / (performance.now() - startedAt),
-  ),
-  samples,
-});
+/** Fills two logs, and runs each query through each path. Round 0 warms up the servers and the gateway. */
+async function measureQueries(lines: number): Promise<QuerySample[]> {
+  const base = {
+    type: 'query',
+    lines,
+    file: '',
+    since: '',
+    until: '',
+    consumer: '',
+    batch: 0,
+    gateway,
+    servers,
+    keyFile,
+  } as const;
+  const samples: QuerySample[] = [];
+  await fillLogs(client, lines);
+  for (const { title, query, expected, paths: offering = paths } of queryRows(lines)) {
+    for (const path of paths.filter((each) => offering.includes(each))) {
+      for (let round = expected < 100_000 ? 0 : 1; round <= rounds; round++) {
+        const { records, seconds } = await runJob(path, bramble, {
+          ...base,
+          log: query.logs[0] as string,
+          query,
+        });
+        if (records !== expected) throw new Error(`${title} by ${path}: ${records} records, not ${expected}`);
+        if (round > 0) samples.push({ title, lines, path, ms: 1_000 * seconds });
+      }
+      process.stdout.write(
+        `${lines} records, ${title}, ${path}: ${formatNumber(samples.at(-1)?.ms ?? 0)} ms\n`,
+      );
+    }
+  }
+  for (const log of ['ordered', 'interleaved']) await client.logs.delete(log);
+  return samples;
+}
+
+/** Returns a function that describes the run since this call. */
+function beginRun(): () => LogRun {
+  const [startedAt, otherCpuBefore] = [performance.now(), otherCpuSeconds()];
+  return () => ({
+    machine: describeMachine(folder),
+    versions: softwareVersions(),
+    network: network.name,
+    rounds,
+    otherCpuPercent: Math.max(
+      0,
+      (1e5 * (otherCpuSeconds() - otherCpuBefore)) / (performance.now() - startedAt),
+    ),
+  });
+}
+
+async function runQueries(): Promise<string> {
+  const endRun = beginRun();
+  const samples: QuerySample[] = [];
+  for (const lines of sizes) samples.push(...(await measureQueries(lines)));
+  return querySection(endRun(), samples);
+}
+
+async function runImports(): Promise<string> {
+  // Round 0 warms up the servers and the gateway.
+  for (const path of paths) await measure(path, (path === 'library' ? Math.max : Math.min)(...sizes), 0);
+  const endRun = beginRun();
+  const samples: LogSample[] = [];
+  for (let round = 1; round <= rounds; round++)
+    for (const lines of sizes) for (const path of paths) samples.push(...(await measure(path, lines, round)));
+  return logSection({ ...endRun(), samples });
+}
+
+const section = await (values.queries ? runQueries() : runImports());
+const heading = values.queries ? QUERIES_HEADING : LOG_HEADING;
 process.stdout.write(`\n${section}\n`);
 if (values.report)
-  writeFileSync(PAGE_FILE, replaceSection(readFileSync(PAGE_FILE, 'utf8'), LOG_HEADING, section));
+  writeFileSync(PAGE_FILE, replaceSection(readFileSync(PAGE_FILE, 'utf8'), heading, section));
 process.exit(0);

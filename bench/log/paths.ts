@@ -31,8 +31,13 @@ async function runCommand(cluster: Cluster, job: Job): Promise<JobResult> {
     command: 'sh',
     args: ['-c', 'exec "$@" < "$0"', job.file, command, ...args],
   });
-  const program =
-    job.type === 'import'
+  const { logs = [], ...query } = job.query ?? {};
+  const flags = Object.entries(query).map(([name, value]) =>
+    value === true ? `--${name}` : `--${name}=${value}`,
+  );
+  const program = job.query
+    ? command('read', ...logs.slice(1), ...flags)
+    : job.type === 'import'
       ? withInput(command('append', '--lines'))
       : job.type === 'read'
         ? command('read', '--since', job.since, '--until', job.until)
