@@ -10,7 +10,6 @@ import { checkedInput, isRegularFile } from '../../host/io/checked-input.ts';
 import { interactiveStdin } from '../../host/io/input.ts';
 import { readJsonLines } from '../../host/io/json-lines.ts';
 import { type ByteInput, splitLines } from '../../host/io/lines.ts';
-import { notice } from '../../host/io/report.ts';
 import { StoppablePipe } from '../../host/io/stoppable-pipe.ts';
 import { readTextLines } from '../../host/io/text-lines.ts';
 import type { Context } from '../../host/parsing/command.ts';
@@ -42,10 +41,10 @@ function parseLines(
   if (format === 'lines') return splitLines(input, RECORD_BYTES_MAX);
   if (format === 'text') return readTextLines(input, RECORD_BYTES_MAX, { isCheck });
   if (format === 'json') return readJsonLines(input, RECORD_LINE_FORMAT);
-  const onHeader = (line: number): void => {
-    if (!isCheck) notice(context, `Skipped the lines before the header, which is line ${line}.`);
+  const warn = (message: string): void => {
+    if (!isCheck) context.output.message(message);
   };
-  return readTimedLines(input, format, { isCheck, onHeader });
+  return readTimedLines(input, format, { isCheck, warn });
 }
 
 /** Checks a regular file. Returns the input again, with the file's number of records and its latest time. */

@@ -1,5 +1,7 @@
 /** Splits the rows of a CSV file into cells, and converts them to JSON. */
 
+import { quoteExcerpt } from '../../core/base/excerpt.ts';
+
 export const DELIMITERS = [',', ';', '\t', '|'] as const;
 export type Delimiter = (typeof DELIMITERS)[number];
 
@@ -25,6 +27,7 @@ export function splitRow(row: string, delimiter: Delimiter): string[] | null {
 
 /** A leading zero marks a code, such as 007. */
 const NUMBER = /^([+-]?)(?=[.,]?\d)(0|[1-9]\d*)?(?:([.,])(\d+))?(e[+-]?\d+)?$/i;
+const FULL_WIDTH = /[\uff0b-\uff19]/g;
 /** Its mark may also separate thousands. */
 const AMBIGUOUS_NUMBER = /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/;
 
@@ -34,8 +37,18 @@ export class RowConverter {
   readonly #names: readonly (string | null)[];
   /** The decimal mark of the latest unambiguous number. Files with decimal commas are split at semicolons. */
   #decimalMark: string;
+  /** For each column, its first text and whether it has had a number. Null once both are reported. */
+  readonly #seen: ({ text?: string; hasNumber?: true } | null)[];
+  readonly #warn: (message: string) => void;
 
-  constructor(header: readonly string[], omitted: readonly number[], delimiter: Delimiter) {
+  constructor(
+    header: readonly string[],
+    omitted: readonly number[],
+    delimiter: Delimiter,
+    warn: (message: string) => void,
+  ) {
+    this.#warn = warn;
+    this.#seen = header.map(() => ({}));
     this.#decimalMark = delimiter === ';' ? ',' : '.';
     this.#names = header.map((name, at) => {
       const isUnique = name !== '' && header.indexOf(name) === at;
@@ -50,15 +63,27 @@ export class RowConverter {
       if (cell === '' || name === null) return [];
       if (name === undefined)
         throw new Error(`it has ${cells.length} cells, and the header ${this.#names.length}`);
-      return `${name}:${this.#number(cell) ?? JSON.stringify(cell)}`;
+      const number = this.#number(cell);
+      this.#note(at, number === null ? { text: cell } : { hasNumber: true });
+      return `${name}:${number ?? JSON.stringify(cell)}`;
     });
     return `{${fields.join(',')}}`;
+  }
+
+  /** A plot leaves out the strings among a column's numbers. */
+  #note(column: number, cell: { text: string } | { hasNumber: true }): void {
+    const seen = this.#seen[column];
+    if (!seen || Object.assign(seen, { ...cell, ...seen }).text === undefined || !seen.hasNumber) return;
+    this.#seen[column] = null;
+    this.#warn(
+      `Column ${this.#names[column]} has numbers and text. Cells such as ${quoteExcerpt(seen.text)} stay strings.`,
+    );
   }
 
   /** The digits stay as they are, because a float could not hold them all. */
   #number(cell: string): string | null {
     const [text, sign, whole = '0', mark, fraction, exponent = ''] =
-      NUMBER.exec(cell.replace('\u2212', '-')) ?? [];
+      NUMBER.exec(cell.replace('\u2212', '-').replace(FULL_WIDTH, (sign) => sign.normalize('NFKC'))) ?? [];
     if (text === undefined) return null;
     if (mark !== undefined && !AMBIGUOUS_NUMBER.test(text)) this.#decimalMark = mark;
     if (mark !== undefined && mark !== this.#decimalMark) return null;

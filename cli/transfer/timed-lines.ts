@@ -23,11 +23,10 @@ export interface TimeField {
   readonly toJson: boolean;
 }
 
-/** `onHeader` receives the number of a CSV header's line, if other lines come before it. */
 export async function* readTimedLines(
   stream: ByteInput,
   field: TimeField,
-  { isCheck, onHeader }: { readonly isCheck: boolean; readonly onHeader: (number: number) => void },
+  { isCheck, warn }: { readonly isCheck: boolean; readonly warn: (message: string) => void },
 ): AsyncGenerator<Line<NewRecord>[], void, undefined> {
   let parser: JsonRows | CsvRows | undefined;
   let records: Line<NewRecord>[] = [];
@@ -37,7 +36,7 @@ export async function* readTimedLines(
     try {
       for (const { number, item } of lines) {
         const text = Buffer.from(item.buffer, item.byteOffset, item.length).toString();
-        parser ??= text.trimStart().startsWith('{') ? new JsonRows(field) : new CsvRows(field, onHeader);
+        parser ??= text.trimStart().startsWith('{') ? new JsonRows(field) : new CsvRows(field, warn);
         const record = parser.read(text, number);
         if (record !== null) records.push({ number: parser.line, item: record });
       }
@@ -100,7 +99,7 @@ interface Header {
 
 class CsvRows {
   readonly #field: TimeField;
-  readonly #onHeader: (number: number) => void;
+  readonly #warn: (message: string) => void;
   readonly #dates: DateReader;
   #header: Header | null = null;
   /** Until the header is found: the first of the lines with the most cells, which probably is the header. */
@@ -110,9 +109,9 @@ class CsvRows {
   /** The first line of the current row. */
   line = 0;
 
-  constructor(field: TimeField, onHeader: (number: number) => void) {
+  constructor(field: TimeField, warn: (message: string) => void) {
     this.#field = field;
-    this.#onHeader = onHeader;
+    this.#warn = warn;
     this.#dates = new DateReader(field.dateOrder);
   }
 
@@ -153,9 +152,9 @@ class CsvRows {
         text,
         delimiter,
         timeColumns,
-        converter: new RowConverter(cells, timeColumns, delimiter),
+        converter: new RowConverter(cells, timeColumns, delimiter, this.#warn),
       };
-      if (!isFirst) this.#onHeader(number);
+      if (!isFirst) this.#warn(`Skipped the lines before the header, which is line ${number}.`);
       return null;
     }
     this.line = this.#widest.line;

@@ -35,7 +35,7 @@ const CHAPTERS = [
     title: 'Recipes',
     files: 'recipes/*.md',
     leadingPages:
-      'dns-filter health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
+      'dns-filter health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer reading-in-grafana running testing',
   },
   {
     title: 'Operations',

@@ -237,7 +237,7 @@ export const LogEntry = namedObject('LogRecord', {
   log: text,
   offset: int64,
   time: time.describe(
-    'When it was appended, by the leader’s clock. Absent if that was before cluster version 6.',
+    'The time that its writer gave it, or else that of its append. Absent if that was before cluster version 6.',
   ),
   data: text,
   encoding: text.optional().describe('`base64` if the record is not UTF-8.'),

@@ -67,7 +67,7 @@ async function importText(text: string, name: string, toJson = false): Promise<s
   for await (const lines of readTimedLines(
     input,
     { name, dateOrder: null, toJson },
-    { isCheck: true, onHeader() {} },
+    { isCheck: true, warn: (message) => void records.push(message) },
   ))
     for (const { number, item } of lines)
       records.push(`${number} ${Number(item.time) / 60_000} ${item.data}`);
@@ -78,11 +78,14 @@ test('the rows of a CSV file are found below a title, with any delimiter, quotes
   const text =
     '\ufeffMy station\r\n\r\n"Date";Time;°C;note\r\n1970-01-01;00:01Z;-3,5;"a;""b""\r\n\r\nc"\r\n;;;\r\n1970-01-01;00:02Z;1.234;007';
   t.deepEqual(await importText(text, 'date,time'), [
+    'Skipped the lines before the header, which is line 3.',
     '4 1 1970-01-01;00:01Z;-3,5;"a;""b""\n\nc"\n',
     '8 2 1970-01-01;00:02Z;1.234;007\n',
   ]);
   t.deepEqual(await importText(text, 'date,time', true), [
+    'Skipped the lines before the header, which is line 3.',
     '4 1 {"°C":-3.5,"note":"a;\\"b\\"\\n\\nc"}\n',
+    'Column "°C" has numbers and text. Cells such as "1.234" stay strings.',
     '8 2 {"°C":"1.234","note":"007"}\n',
   ]);
   t.deepEqual(await importText('{"at":"1970-01-01T00:03Z"}\n', 'at'), ['1 3 {"at":"1970-01-01T00:03Z"}\n']);
