@@ -12,6 +12,7 @@ import { CommandError, EXIT } from '../host/process/exit.ts';
 import { runTool, tryTool } from '../host/process/system-tool.ts';
 import { findRescueFiles, hasSaveOnServer, type RescueFiles } from '../node-manager/backup/rescue-files.ts';
 import { NO_MAJORITY_MS } from '../service-manager/life-cycle/timeouts.ts';
+import { spellingOf } from '../service-manager/records/groups.ts';
 import {
   findOtherRescue,
   hasRescueOrder,
@@ -21,7 +22,7 @@ import {
 import { instanceOf, readUnitState } from '../service-manager/systemd/unit-state.ts';
 import { type Description, lockOfUnit, unitName } from '../service-manager/units/description.ts';
 import { findUnit } from '../service-manager/units/find-unit.ts';
-import { isEnabled } from '../service-manager/units/installed.ts';
+import { enabledUnits, isEnabled, readDescription } from '../service-manager/units/installed.ts';
 import { readProperty } from '../service-manager/units/plan-facts.ts';
 import { requireDescription } from '../service-manager/units/show.ts';
 import { findUnitOwners } from '../service-manager/units/unit-container.ts';
@@ -61,6 +62,7 @@ async function rescue(context: Context, client: Client, service: Description): P
       service,
       `it is disabled on this node. First run: sudo systemctl enable ${unitName(service)}`,
     );
+  await requireRescuedPrimary(service);
   notice(context, 'Checking that no majority responds, and that no other node runs the service.');
   await requireAlone(client, service);
   if (folder === null && (await hasSaveOnServer(lock)))
@@ -95,6 +97,24 @@ async function rescue(context: Context, client: Client, service: Description): P
     result,
     isRescuing ? lines.join('\n') : 'A majority responds again, so the rescue has ended. See bramble status.',
   );
+}
+
+async function requireRescuedPrimary(service: Description): Promise<void> {
+  const word = service.settings.with;
+  if (word === undefined) return;
+  const primary = enabledUnits()
+    .filter(({ template }) => template !== 'work')
+    .map(readDescription)
+    .find(({ name, unit, container }) =>
+      [name, unit, container].some((each) => each && spellingOf(each) === spellingOf(word)),
+    );
+  if (primary === undefined)
+    throw refusal(service, `it runs only with ${word}, which is not enabled on this node`);
+  if ((await readState(primary)) !== 'rescuing')
+    throw refusal(
+      service,
+      `it runs only with ${word}. First run: sudo bramble failover rescue ${primary.name}`,
+    );
 }
 
 async function requireAlone(client: Client, service: Description): Promise<void> {

@@ -75,6 +75,7 @@ function services(
   const own = (rows ?? []).map((row) => ({
     holder: row.on[0] ?? 'nobody',
     ...verdicts.find((each) => isSame(each, row)),
+    awaitsPrimary: undefined,
     ...row,
   }));
   // Without a leader, only an agent remembers the services that have no unit.

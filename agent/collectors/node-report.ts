@@ -163,6 +163,7 @@ const report = z.object({
         device: z.optional(text),
         isPermanent: z.optional(z.boolean()),
         conflict: z.optional(text),
+        with: z.optional(text),
         hasService: z.optional(z.boolean()),
         rescue: z.optional(z.object({ startedAt: number, isRunning: z.boolean() })),
       }),

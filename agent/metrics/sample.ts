@@ -116,7 +116,7 @@ const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', '
 
 function putVerdict(
   sample: Sample,
-  { level, alias: _, crashes, failingDisks = [], stoppedMsAgo, ...labels }: Verdict,
+  { level, alias: _, awaitsPrimary: __, crashes, failingDisks = [], stoppedMsAgo, ...labels }: Verdict,
 ): void {
   const { kind, name } = labels;
   sample.put('bramble_service_level', LEVEL_VALUES[level], labels);

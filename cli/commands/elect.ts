@@ -16,6 +16,7 @@ import { PROBE_FLAGS, PROBE_HELP } from '../../service-manager/health/probe-flag
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { PREFER_FLAGS } from '../../service-manager/service/prefer-flags.ts';
 import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../../service-manager/service/service-flags.ts';
+import { WITH_FLAG, WITH_HELP } from '../../service-manager/service/with-flag.ts';
 import { GRACE_FLAG, TTL_FLAG, WAIT_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
@@ -27,6 +28,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'client-name',
   'unit',
   'container',
+  'with',
   ...[...CHECK_FLAGS, ...PROBE_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(
     ({ name }) => name,
   ),
@@ -41,6 +43,7 @@ export const ELECT: Command = {
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
+    WITH_HELP,
     PROBE_HELP,
     STOP_HELP,
     UNIT_HELP,
@@ -68,6 +71,7 @@ export const ELECT: Command = {
     ...CHECK_FLAGS,
     ...PROBE_FLAGS,
     ...PREFER_FLAGS,
+    WITH_FLAG,
     ...STOP_FLAGS,
     UNIT_FLAG,
     CONTAINER_FLAG,

@@ -10,6 +10,7 @@ import { readProbe } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
 import { readStopOptions, refuseDaemonStart } from '../../service-manager/service/service-flags.ts';
+import { readPrimaryName } from '../../service-manager/service/with-flag.ts';
 import { readTtl, TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 import { settingsOf } from '../../service-manager/units/settings.ts';
 import { VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
@@ -53,6 +54,7 @@ export const FAILOVER_ENABLE: Command = {
       readCheck,
       readProbe,
       readPreferredNode,
+      readPrimaryName,
       readTtl,
       readFolder,
       readStopOptions,

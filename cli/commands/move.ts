@@ -15,6 +15,7 @@ export const MOVE: Command = {
     'NAME is the address of a bramble vip, the name of a bramble elect or a failover unit, or that of the unit or container which it runs. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client, and warns if the two nodes are set up differently.',
     'While the service still runs, NODE gets up to a minute to download a folder of 1 MiB or more, which shortens the outage. A terminal shows the progress. If that fails, NODE downloads the folder after the stop.',
     'The holder then stops the service, makes the final save of its folder, and stands by. The command waits until systemd and any --probe say that the service has started on the new node. If that start fails, the service returns to a node on which it worked. With --json, it prints {"name","from","to"}.',
+    'A service that has --with, or that another names with it, moves with its whole group. A member that is stopped, whose saves fail or that is not ready on NODE prevents that.',
     'It changes nothing if the holder’s saves fail, if --prefer would return the service at once, or if NODE is not standing by.',
     'With --from-last-save, the service also moves while its saves fail, and continues without the changes since the last save. The former holder keeps those, and bramble status reports them as newer files.',
   ],

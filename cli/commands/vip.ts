@@ -13,6 +13,7 @@ import { FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../../service-manag
 import { PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { STOP_HELP } from '../../service-manager/service/service-flags.ts';
+import { WITH_HELP } from '../../service-manager/service/with-flag.ts';
 import { readVipOptions, VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 import { changeFlags } from './unit-flags.ts';
@@ -27,6 +28,7 @@ export const VIP: Command = {
     'Run it as root on every node, until Ctrl-C. The leader of the election vip-ADDRESS adds the IPv4 address to its interface in that subnet, and announces it by gratuitous ARP. It needs Linux, iproute2 and iputils-arping.',
     'The kernel removes the address before the lease expires, even if bramble is killed or frozen. Without a majority of the servers, no node holds the address.',
     'CMD runs as under bramble elect. It starts when this node has the address, and is terminated before the node gives it up. If CMD exits, the address moves and bramble exits. CMD also receives BRAMBLE_VIP and BRAMBLE_VIP_INTERFACE. The check runs on standbys too, so it must not depend on CMD.',
+    WITH_HELP,
     PROBE_HELP,
     STOP_HELP,
     UNIT_HELP,

@@ -14,6 +14,7 @@ export interface Chapter {
 const SERVICE_PAGES = [
   'docs/recipes/adopt-service.md',
   'docs/recipes/common-services.md',
+  'docs/recipes/service-groups.md',
   'docs/recipes/container-service.md',
   'docs/recipes/failover-service.md',
   'docs/recipes/virtual-ip.md',

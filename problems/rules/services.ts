@@ -74,7 +74,7 @@ function unitFindings(facts: Facts, service: Service, unit: PlacedUnit): Finding
 
 export const addresses: Rule = (facts) =>
   contests(facts, 'address').flatMap(([service, units]) => {
-    const { state, level } = verdictOn(facts, service) ?? {};
+    const { state, level, awaitsPrimary } = verdictOn(facts, service) ?? {};
     const isHeld = units.some(({ hasAddress }) => hasAddress);
     const isKnown = units.some((unit) => unit.state !== 'unknown') && knowsAllUnits(facts);
     const isVacant =
@@ -83,7 +83,7 @@ export const addresses: Rule = (facts) =>
       (state === 'unknown' && facts.leader === null);
     const hasStandby = units.some((unit) => unit.state === 'running' && !unit.hasAddress);
     return [
-      ...when(!isHeld && isVacant, {
+      ...when(!isHeld && isVacant && !awaitsPrimary, {
         code: 'address-unheld',
         ...about(facts, service, 'no holder', 'unknown'),
       }),
@@ -177,6 +177,8 @@ function stateFinding(facts: Facts, service: ServiceFacts, found: readonly Findi
   const away = facts.nodes.filter((node) => node.server === 'silent' || !runs(facts, node));
   const isNodeAway = away.some(({ units }) => units?.some((unit) => isSame(unit, service)));
   const isAlerted =
+    // The row of its primary has the cause.
+    (state === 'waiting' && service.awaitsPrimary === true) ||
     (namer !== undefined && PROBLEMS[namer.code].alert !== null) ||
     own.some(
       ({ code, isBelowAlert }) => PROBLEMS[code].alert?.name.startsWith('BrambleVip') && !isBelowAlert,

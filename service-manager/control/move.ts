@@ -5,16 +5,20 @@ import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { readMembers } from '../life-cycle/membership.ts';
 import { type MoveRequest, moveKey, moveLock } from '../life-cycle/move-request.ts';
 import { shortName } from '../life-cycle/preference.ts';
 import { readRuns } from '../life-cycle/runs.ts';
 import { refuseIfStopped } from '../life-cycle/stops.ts';
 import { MOVE_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
+import { chainOf } from '../records/groups.ts';
 import type { SetUp } from '../records/set-ups.ts';
 import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
 import { hostOf, nodeOf, placeOf } from '../status/places.ts';
+import { readSetUps } from '../status/set-up-facts.ts';
 import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
+import { MovingGroup } from './moving-group.ts';
 import { type PreparationOutcome, prepareStandby } from './prepare-standby.ts';
 
 const TTL_MS = 10_000;
@@ -54,17 +58,20 @@ export function isNamed(party: Party, name: string, nodes: readonly NodeFacts[])
 
 export class Move {
   readonly #client: Client;
-  readonly #options: MoveOptions;
+  #options: MoveOptions;
   #view: HolderView;
+  #group: MovingGroup;
 
   constructor(client: Client, options: MoveOptions) {
     this.#client = client;
     this.#options = options;
     this.#view = new HolderView(client, options.name);
+    this.#group = new MovingGroup(client, [], options.name);
   }
 
   /** Resolves to the former and the new holder, which are the same if the service already ran on the named node. */
-  run(): Promise<{ from: string; to: string }> {
+  async run(): Promise<{ from: string; to: string }> {
+    await this.#findGroup();
     const { label, to, nodes, setUps = [], report } = this.#options;
     return this.#exclusively(async (lock, view) => {
       const holder = this.#holderOf(view);
@@ -74,9 +81,12 @@ export class Move {
         return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
       }
       const target = this.#chooseTarget(view, from);
+      await this.#requireMovableGroup();
       const { differences } = compareForMove(setUps, [holder, target], nodes);
       if (differences.length > 0) report(`Warning: the nodes differ: ${differences.join('; ')}.`);
-      report(`Moving ${label} from ${from} to ${this.#nameOf(target)}.`);
+      const dependents = this.#group.dependents.map((each) => this.#group.nameOf(each));
+      const company = dependents.length === 0 ? '' : `, with ${dependents.join(' and ')}`;
+      report(`Moving ${label} from ${from} to ${this.#nameOf(target)}${company}.`);
       const outcome = await this.#prepare(lock, view, target, false);
       if (outcome === 'lost')
         throw this.#error(`${this.#nameOf(target)} has stopped responding, so it stays on ${from}`);
@@ -84,16 +94,47 @@ export class Move {
         outcome === 'waited'
           ? this.#checkAndHandOver(holder, target, lock)
           : this.#handOver(holder, target, lock);
-      return { from, to: await moved };
+      const place = await moved;
+      const failure = await this.#group.findFailedStart(target);
+      if (failure !== null) throw this.#error(`it now runs on ${place}, but ${failure}; see bramble status`);
+      return { from, to: place };
     });
   }
 
   /** Only prepares the standby that takes over when the holder's unit stops, which the caller is about to cause. */
-  prepareNext(): Promise<void> {
+  async prepareNext(): Promise<void> {
+    const { name } = this.#options;
+    await this.#findGroup();
+    // A dependent whose unit restarts stays with its primary.
+    if (this.#options.name !== name) return;
     return this.#exclusively(async (lock, view) => {
-      const [next] = this.#livingWaiters(view);
+      const living = this.#livingWaiters(view);
+      const next = living.find((waiter) => this.#group.findLeftBehind(waiter, living).length === 0);
       if (next !== undefined) await this.#prepare(lock, view, next, true);
     });
+  }
+
+  /** A dependent moves with the root of its group, which is the subject from here on. */
+  async #findGroup(): Promise<void> {
+    const client = this.#client;
+    const members = await readMembers(client);
+    const root = chainOf(members, this.#options.name).at(-1) as string;
+    const primary = members.find((each) => each.name === root && each.with !== undefined)?.with;
+    if (primary !== undefined)
+      throw this.#error(`it runs only where ${primary} does, which runs nowhere; see bramble status`);
+    this.#group = new MovingGroup(client, members, root);
+    if (root === this.#options.name) return;
+    const setUps = await readSetUps(client, root);
+    this.#options = { ...this.#options, name: root, label: this.#group.nameOf(root), setUps };
+    this.#view = new HolderView(client, root);
+  }
+
+  async #requireMovableGroup(): Promise<void> {
+    const stopped = await this.#group.findStopped();
+    if (stopped !== null) throw this.#error(stopped);
+    const unsaved = this.#options.isForced ? null : await this.#group.findUnsaved();
+    if (unsaved !== null)
+      throw this.#error(`${unsaved}. Correct that first. To move without them, add --from-last-save`);
   }
 
   async #exclusively<T>(work: (lock: LockHandle, view: View) => Promise<T>): Promise<T> {
@@ -114,9 +155,16 @@ export class Move {
     }
   }
 
-  #prepare(lock: LockHandle, view: View, target: Waiter, isForLater: boolean): Promise<PreparationOutcome> {
+  async #prepare(
+    lock: LockHandle,
+    view: View,
+    target: Waiter,
+    isForLater: boolean,
+  ): Promise<PreparationOutcome> {
     const standby = { standby: this.#nameOf(target), session: target.session, isForLater };
-    return prepareStandby(this.#client, lock, view, { ...this.#options, ...standby });
+    const options = { ...this.#options, ...standby };
+    const outcome = await prepareStandby(this.#client, lock, view, options);
+    return outcome !== 'lost' && (await this.#group.prepare(target, options)) ? 'waited' : outcome;
   }
 
   /** During the preparation, the service may have moved for another reason, or the target may have left. */
@@ -192,8 +240,14 @@ export class Move {
     const compare = (waiter: Party) => compareForMove(setUps, [holder as Party, waiter], nodes);
     // A node's crashed process stays in the queue, ahead of the one that has replaced it.
     const named = to === null ? living : living.filter((waiter) => isNamed(waiter, to, nodes)).reverse();
-    const target = named.find((waiter) => !compare(waiter).lacksPart) ?? named[0];
+    const rivals = this.#leavesFiles(view) ? living : [holder as Holder, ...living];
+    const fit = named.filter((waiter) => this.#group.findLeftBehind(waiter, rivals).length === 0);
+    const target = fit.find((waiter) => !compare(waiter).lacksPart) ?? fit[0];
     if (target !== undefined) return target;
+    if (named[0] !== undefined)
+      throw this.#error(
+        `${this.#nameOf(named[0])} is not ready for ${this.#group.findLeftBehind(named[0], rivals).join(' and ')}, so the group would not stay there; bramble status may say why`,
+      );
     const others =
       living.length === 0 ? '' : `, only ${living.map((waiter) => this.#nameOf(waiter)).join(' and ')}`;
     throw this.#error(
@@ -210,7 +264,9 @@ export class Move {
     });
     if (holder?.token !== request.from) return;
     const cause =
-      problem === null ? 'its journal there may say why' : `its final save has failed: ${problem}`;
+      problem === null
+        ? ((await this.#group.findUnsaved()) ?? 'its journal there may say why')
+        : `its final save has failed: ${problem}`;
     throw this.#error(`it stays on ${from}; ${cause}`);
   }
 

@@ -4,6 +4,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { readClaims } from '../life-cycle/claim.ts';
+import { readMembers } from '../life-cycle/membership.ts';
 import { READY_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import { parseFailures, recordKey } from '../records/life-cycles.ts';
 import { readSetUps } from '../status/set-up-facts.ts';
@@ -16,13 +17,17 @@ const RETURN_MS = READY_POLL_MS + REPORT_MS;
 
 /** Whether any node intends to run the service. A unit has no process between two starts, so its set-up counts too. */
 export async function hasCandidate(client: Client, name: string): Promise<boolean> {
-  const [lock, standbys, setUps] = await Promise.all([
+  const [lock, standbys, setUps, members] = await Promise.all([
     client.locks.find(name),
     readClaims(client, name, 'standbys'),
     readSetUps(client, name),
+    readMembers(client),
   ]);
   const { grants = [], waiters = [] } = lock ?? {};
-  return [...grants, ...waiters, ...standbys].length > 0 || setUps.some(({ unit }) => unit === 'enabled');
+  return (
+    [...grants, ...waiters, ...standbys, ...members.filter((each) => each.name === name)].length > 0 ||
+    setUps.some(({ unit }) => unit === 'enabled')
+  );
 }
 
 /**

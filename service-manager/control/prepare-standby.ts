@@ -22,6 +22,8 @@ export interface StandbyOptions extends Pick<PrepareRequest, 'session' | 'isForL
   /** The service's lock, and the standby's name in messages. */
   readonly name: string;
   readonly standby: string;
+  /** A dependent stands by outside the queue. */
+  readonly isDependent?: boolean;
   report(text: string): void;
   progress?(text: string): void;
 }
@@ -51,7 +53,7 @@ export async function prepareStandby(
   client: Client,
   lock: LockHandle,
   before: View,
-  { name, standby, session, isForLater, report, progress: show }: StandbyOptions,
+  { name, standby, session, isForLater, isDependent, report, progress: show }: StandbyOptions,
 ): Promise<PreparationOutcome> {
   if (!isServing(before) || !(await isWorthPreparing(client, name))) return 'skipped';
   let outcome: PreparationOutcome = 'waited';
@@ -62,7 +64,7 @@ export async function prepareStandby(
     let hasResponded = false;
     let silentSinceMs: number | null = startedAtMs;
     await new HolderView(client, name).until(async (view) => {
-      const isWaiting = view.waiters.some((waiter) => waiter.session === session);
+      const isWaiting = isDependent || view.waiters.some((waiter) => waiter.session === session);
       if (!lock.held || !isWaiting || view.holder?.token !== before.holder?.token || !isServing(view))
         return true;
       const elapsedMs = client.clock.now() - startedAtMs;

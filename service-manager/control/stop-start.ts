@@ -9,6 +9,7 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { companionLock, readClaims } from '../life-cycle/claim.ts';
 import { forgetCrashes } from '../life-cycle/crashes.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { readMembers } from '../life-cycle/membership.ts';
 import { moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
 import { forgetFailedStarts } from '../life-cycle/runs.ts';
 import { abandonStop, type OwnerRequest, readStop, requestKey } from '../life-cycle/stops.ts';
@@ -82,7 +83,7 @@ export class StopStart {
       if (stop === null)
         throw this.#error(
           holder === undefined
-            ? NOT_HELD
+            ? await this.#explainVacancy()
             : `the journal of its unit on ${placeOf(holder, this.#options.nodes)} says why`,
         );
       if (holder !== undefined && isLaunched(view))
@@ -124,6 +125,13 @@ export class StopStart {
     if (to === null || isNamed(holder, to, nodes))
       return { node: placeOf(holder, nodes), warning: describeUnsaved(problem) };
     return { node: (await new Move(client, this.#options).run()).to, warning: null };
+  }
+
+  async #explainVacancy(): Promise<string> {
+    const primary = (await readMembers(this.#client)).find(({ name }) => name === this.#options.name)?.with;
+    return primary === undefined
+      ? NOT_HELD
+      : `it does not run, and waits for ${primary}. Stop a dependent before its primary`;
   }
 
   /** A client that knows nothing of stops would get the lock as soon as the stopped node reboots. */

@@ -65,6 +65,7 @@ const CATCH_UP_RETRY_MS_MAX = 3_600_000;
 const PACKAGE_POLL_MS = 1_000;
 
 export class DiskStore implements FolderStore {
+  hasFirstFiles = false;
   readonly path: string;
   readonly machineId = readMachineId();
   readonly #context: Context;
@@ -123,7 +124,7 @@ export class DiskStore implements FolderStore {
     const refuse = (error: unknown): never => {
       throw badConfiguration(this.#cannotUse(error).message);
     };
-    await this.#hasFirstFiles().catch(refuse);
+    await this.#isDeclaredFirst().catch(refuse);
     await markIfUnwatched(folder).catch(() => {});
     await this.#markReturned().catch(() => {});
     const outage = {
@@ -158,7 +159,8 @@ export class DiskStore implements FolderStore {
     const { bavail, bsize } = await statfs(folder.path);
     if (!this.#isSaved || bavail * bsize < AMPLE_BYTES) await this.#refreshHead();
     // A node that could only refuse the lock does not queue for it.
-    if (!(await this.#hasFirstFiles()) && !this.#isSaved) {
+    this.hasFirstFiles = (await this.#isDeclaredFirst()) && !this.#isSaved;
+    if (!this.hasFirstFiles && !this.#isSaved) {
       const command = `bramble folder init ${shellWord(name)} ${shellWord(this.path)}`;
       if (!this.#isWaiting) {
         warn(`Waiting for the first files of "${this.#label}". On the node that has them, run: ${command}`);
@@ -375,7 +377,7 @@ export class DiskStore implements FolderStore {
   }
 
   /** Throws if the folder follows another service. */
-  async #hasFirstFiles(): Promise<boolean> {
+  async #isDeclaredFirst(): Promise<boolean> {
     const folder = this.#folder;
     const { name } = this.#site;
     const [marker, first] = await Promise.all([readMarker(folder), readFirstMark(folder)]);

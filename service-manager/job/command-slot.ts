@@ -106,6 +106,9 @@ export class CommandSlot {
         // CMD may have just started, and the watcher may not know it yet.
         void this.terminate();
         return;
+      case 'relay-signals':
+        this.#relaysSignals = true;
+        return;
       case 'signal':
         // This waits as `run` does, because a signal that overtook it would find no CMD.
         void this.#options.ready.then(() => setImmediate(() => this.#signalJob(message.signal)));

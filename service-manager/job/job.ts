@@ -72,7 +72,9 @@ export interface JobListeners {
 }
 
 /** What a supervisor needs of a job, which is CMD, a unit or a container. */
-export interface SupervisedJob extends Omit<Job, 'close'> {
+export interface SupervisedJob extends Omit<Job, 'close' | 'relaySignals'> {
+  /** Only a command receives the user's signals. */
+  relaySignals?(): void;
   readonly daemon?: Daemon;
   /** With a daemon: like `run`, but the owner starts and stops the service. */
   permit?(lease: JobLease, onRunning: (isRunning: boolean) => void): Promise<JobEnd>;
@@ -166,6 +168,10 @@ export class Job {
 
   signal(signal: NodeJS.Signals): void {
     this.#send({ type: 'signal', signal });
+  }
+
+  relaySignals(): void {
+    this.#send({ type: 'relay-signals' });
   }
 
   /**

@@ -73,6 +73,8 @@ export type ToWrapper =
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The lock is lost: the wrapper must not start CMD, and terminates it if it has just started. */
   | { readonly type: 'cancel' }
+  /** Sets `relaysSignals` for the rest of the run. */
+  | { readonly type: 'relay-signals' }
   /** A signal for CMD that arrived before CMD started, or that the watcher relays. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 

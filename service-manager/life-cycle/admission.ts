@@ -7,9 +7,12 @@
  */
 
 import type { FolderResource } from './folder-resource.ts';
+import type { Membership } from './membership.ts';
 import type { MissingFolder } from './missing-folder.ts';
 import type { MoveRequests } from './move-request.ts';
 import { briefly } from './pause.ts';
+import type { Placement } from './placement.ts';
+import type { Primary } from './primary.ts';
 import type { Rescue } from './rescue.ts';
 import type { RescueClaims } from './rescue-claims.ts';
 import type { Site, Term } from './resource.ts';
@@ -30,6 +33,10 @@ export interface Sources {
   readonly moves: MoveRequests;
   readonly folder: FolderResource | null;
   readonly missingFolder: MissingFolder | null;
+  readonly membership: Membership | null;
+  /** A dependent has the first, and any other service the second. */
+  readonly primary: Primary | null;
+  readonly placement: Placement | null;
 }
 
 /** What the owner has decided for this node, as far as it knows. */
@@ -52,6 +59,8 @@ export class Admission {
     lacksFolder: false,
     isComplete: false,
     isUnfit: false,
+    lacksPrimary: false,
+    hasBetterStandby: false,
     owesSave: false,
   };
 
@@ -67,8 +76,19 @@ export class Admission {
     const ownerDecisions = Promise.all([this.#readStop(), this.#readRescueClaim()]);
     // A move is only a wish, so an outage holds the start up briefly at most. A late response still counts.
     const move = briefly(this.#site, this.#readMove());
-    await Promise.all([ownerDecisions, move, this.#readLastHolder(ownerDecisions), this.#readSave()]);
-    return this.#learn({ isComplete: true, isUnfit, owesSave: this.#sources.folder?.owesSave === true });
+    // So is a better node for its group, which this node can still hand over to later.
+    const { folder, primary, placement } = this.#sources;
+    let hasBetterStandby = false;
+    const search = placement?.hasBetterStandby(this.#signal).then((isFound) => (hasBetterStandby = isFound));
+    const group = search && briefly(this.#site, search);
+    await Promise.all([ownerDecisions, move, group, this.#readLastHolder(ownerDecisions), this.#readSave()]);
+    return this.#learn({
+      isComplete: true,
+      isUnfit,
+      lacksPrimary: primary?.isUp === false,
+      hasBetterStandby,
+      owesSave: folder?.owesSave === true,
+    });
   }
 
   /** A rescue can end at any moment. */
@@ -79,7 +99,8 @@ export class Admission {
   #learn(news: Partial<GrantFacts>): StartDecision {
     const decision = this.#decide(news);
     this.#facts = { ...this.#facts, ...news };
-    if (decision.type === 'pass-on' && !this.#signal.aborted) this.#term.end({ reason: 'deferred' });
+    if (decision.type === 'pass-on' && !this.#signal.aborted)
+      this.#term.end({ reason: decision.reason === 'better-node' ? decision.reason : 'deferred' });
     return decision;
   }
 

@@ -4,14 +4,19 @@ import type { Health } from '../health/health.ts';
 import { ByHandResource } from './by-hand.ts';
 import { Candidate, type CandidateOptions } from './candidate.ts';
 import { Claim } from './claim.ts';
+import { Dependents } from './dependents.ts';
 import { Failures } from './failures.ts';
 import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
+import type { LocalLinks } from './group-link.ts';
 import { MAINTENANCE } from './maintenance-claim.ts';
+import { Membership } from './membership.ts';
 import { MissingFolder } from './missing-folder.ts';
 import { Monitor } from './monitor.ts';
 import { MoveRequests } from './move-request.ts';
+import { Placement } from './placement.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
 import { Preparation } from './preparation.ts';
+import { Primary } from './primary.ts';
 import { Probe, type ProbeOptions } from './probe.ts';
 import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
 import { Rescue, type RescueOrder } from './rescue.ts';
@@ -46,27 +51,49 @@ export interface Parts extends Pick<ProgramOptions, 'graceMs' | 'stopTimeoutMs'>
         StopsOptions['unit'] & { readonly hasJustBooted: boolean })
     | null;
   readonly rescueOrder: RescueOrder | null;
+  /** Null where no group can run. */
+  readonly links: LocalLinks | null;
+  /** The value of --with. */
+  readonly primaryName?: string | undefined;
 }
 
 const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item !== null);
 
-export function assemble(site: Site, role: Role, parts: Parts): Candidate {
-  const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
-  const { address } = role;
+/** The resources, and the parts that they need. */
+function assembleResources(site: Site, { address }: Role, parts: Parts) {
+  const { preferredNode: node, unit, graceMs, stopTimeoutMs, links, primaryName, alias } = parts;
   const probe = parts.probe && new Probe(site.client.clock, parts.probe);
   const isService = parts.program !== null && (unit !== null || parts.folder !== null);
-  const report = new StateReport(site, node, parts.alias, isService);
+  const report = new StateReport(site, node, alias, isService);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
-  const rescue = parts.rescueOrder && new Rescue(site, parts.rescueOrder);
+  const primary = links && primaryName !== undefined ? new Primary(site, primaryName, links) : null;
+  const rescue = parts.rescueOrder && new Rescue(site, parts.rescueOrder, primary);
   const preparation = parts.folder && new Preparation(site, parts.folder.store, report);
-  // A plain election leaves the work to its caller, so bramble could not stop it.
-  const stops =
-    (parts.program ?? address) && new Stops(site, { store: parts.folder?.store ?? null, preparation, unit });
+  // A plain election leaves the work to its caller, so bramble could not stop it, and knows nothing of its start.
+  const work = parts.program ?? address;
+  const stops = work && new Stops(site, { store: parts.folder?.store ?? null, preparation, unit });
+  const dependents = work && links && new Dependents(site, { links, alias, unit, program: parts.program });
+  const isDependent = primary !== null;
   const folder =
-    parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
-  const missingFolder = folder === null ? new MissingFolder(site) : null;
+    parts.folder &&
+    new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue, isDependent });
   const program =
-    parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
+    parts.program &&
+    new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit, dependents });
+  const byHand = new ByHandResource(site, program, report);
+  return { probe, report, primary, rescue, preparation, stops, dependents, folder, program, byHand };
+}
+
+/** The parts that observe how the service fares, and conclude where it should run. */
+function assembleObservers(
+  site: Site,
+  { address }: Role,
+  parts: Parts,
+  resources: ReturnType<typeof assembleResources>,
+) {
+  const { preferredNode: node, unit, settingsId, alias } = parts;
+  const { probe, report, primary, dependents, folder, program } = resources;
+  const daemon = parts.program?.daemon ?? null;
   const failures =
     program &&
     new Failures(site, {
@@ -78,33 +105,49 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     settingsId: settingsId + (parts.probe?.id ?? ''),
     hasProbe: probe !== null,
     preferredNode: node,
-    recordsFailures: (unit ?? probe ?? node ?? folder ?? address ?? parts.program?.daemon ?? null) !== null,
+    recordsFailures: (unit ?? probe ?? node ?? folder ?? address ?? daemon) !== null,
   });
+  const membership =
+    (primary ?? dependents) && new Membership(site, { alias, primaryName: primary?.name, folder, runs });
+  const placement = membership && primary === null ? new Placement(site, { membership, folder }) : null;
   const monitor = new Monitor(site, {
     probe,
-    daemon: parts.program?.daemon ?? null,
+    daemon,
     folder,
     failures,
     report,
     runs,
+    hasDependents: () => dependents?.areLinked === true,
+    listeners: [dependents, membership, placement].filter((each) => each !== null),
   });
-  const byHand = new ByHandResource(site, program, report);
+  return { failures, runs, membership, placement, monitor };
+}
+
+export function assemble(site: Site, role: Role, parts: Parts): Candidate {
+  const { health, preferredNode: node, unit } = parts;
+  const { address } = role;
+  const resources = assembleResources(site, role, parts);
+  const { report, primary, rescue, preparation, stops, dependents, folder, program, byHand } = resources;
+  const { failures, runs, membership, placement, monitor } = assembleObservers(site, role, parts, resources);
+  const missingFolder = folder === null ? new MissingFolder(site) : null;
   const moves = new MoveRequests(site);
   const rescueClaims = program && unit && new RescueClaims(site, unit.hasJustBooted);
   return new Candidate({
     ...role,
     site,
     health,
-    sources: { stops, rescue, rescueClaims, moves, folder, missingFolder },
+    sources: { stops, rescue, rescueClaims, moves, folder, missingFolder, membership, primary, placement },
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(
       ...role.beforeFolder,
       folder,
       rescue,
       stops,
+      primary,
       ...role.afterFolder,
       program,
       byHand,
+      dependents,
     ),
     observers: present<Participant>(
       report,
@@ -115,10 +158,12 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
       moves,
       rescueClaims,
       missingFolder,
+      membership,
+      placement,
       ...role.observers,
     ),
     claims: present(
-      node && new Preference(site, { node, health, address, folder, runs, preparation }),
+      node && new Preference(site, { node, health, address, folder, runs, preparation, placement }),
       folder && new Claim(site, MAINTENANCE),
     ),
   });

@@ -2,7 +2,7 @@
  * One wait for the lock. The node queues for it while nothing impedes it, as `decideRequest` (start-decision.ts) says.
  *
  * Invariant: an impeded node is not in the queue. Every waiter can therefore take over, and a lock without a holder or
- * a waiter means that no node is fit.
+ * a waiter means that no node is fit, or that a dependent waits for its primary.
  */
 
 import type { LockHandle } from '../../core/index.ts';
@@ -78,11 +78,13 @@ export class Campaign {
     if (!isInTime && sources.folder !== null) throw this.#timedOut({ kind: 'no-first-files' });
     await this.#withinWait(this.#health.whenChecked(signal), signal);
     for (;;) {
+      const primaryChanged = sources.primary?.changed;
       const { type, impediment } = await this.#decide();
       signal.throwIfAborted();
       const name = impediment === null ? 'joining' : IMPEDIMENTS[impediment.kind].state;
       this.#report({ name, detail: impediment?.detail, awaitedNode: impediment?.awaitedNode });
       const lock = await scoped(signal, (attempt, cancel) => {
+        if (primaryChanged) void unlessAborted(primaryChanged, attempt).then(cancel);
         const changed = this.#untilChange(impediment, attempt, cancel);
         const acquired =
           type === 'queue'
@@ -125,6 +127,8 @@ export class Campaign {
     const results = await Promise.all(participants.map((participant) => participant.check?.()));
     const impediments = results.flatMap((result) => result ?? []);
     if (this.#health.failed.aborted) impediments.push({ kind: isLastResort ? 'last-resort' : 'unhealthy' });
+    if (sources.primary?.impediment) impediments.push(sources.primary.impediment);
+    sources.membership?.assess(impediments);
     const decision = decideRequest({
       impediments,
       choice: choiceOf(sources),
@@ -139,12 +143,14 @@ export class Campaign {
   /** Cancels the attempt when the impediment is no longer `current`. */
   async #untilChange(current: Impediment | null, attempt: AbortSignal, cancel: () => void): Promise<null> {
     const isChosen = choiceOf(this.#options.sources) !== undefined;
-    if (current === null && !isChosen) onAbort(this.#health.failed, attempt, cancel);
+    if ((current === null || current.kind === 'primary') && !isChosen)
+      onAbort(this.#health.failed, attempt, cancel);
     else if (current !== null && IMPEDIMENTS[current.kind].state === 'unhealthy')
       void this.#health.whenHealthy(attempt).then(cancel);
     for (;;) {
       const { clock } = this.#options.site.client;
-      const delayMs = current === null ? msUntilTick(clock, READY_POLL_MS) : IMPEDED_POLL_MS;
+      const isReady = current === null || current.kind === 'primary';
+      const delayMs = isReady ? msUntilTick(clock, READY_POLL_MS) : IMPEDED_POLL_MS;
       await pause(clock, Math.min(delayMs, this.#leftMs() || delayMs), attempt);
       if (attempt.aborted) return null;
       const { impediment } = await this.#decide();

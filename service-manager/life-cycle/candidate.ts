@@ -13,7 +13,16 @@ import { tolerateFolder } from './errors.ts';
 import { invariant } from './invariant.ts';
 import { watchForRelief } from './last-resort.ts';
 import { LocalLease } from './local-lease.ts';
-import { type Event, INITIAL, keepsLock, type State, type Stop, step, type Traits } from './machine.ts';
+import {
+  type Event,
+  INITIAL,
+  isPassOn,
+  keepsLock,
+  type State,
+  type Stop,
+  step,
+  type Traits,
+} from './machine.ts';
 import { onAbort, pause, poll, unlessAborted } from './pause.ts';
 import type { Lease, Participant, Resource, Term } from './resource.ts';
 
@@ -112,6 +121,7 @@ export class Candidate {
       this.#phase = new AbortController();
       phase.abort();
     }
+    for (const participant of this.#participants) participant.beforeChange?.(state);
     for (const participant of this.#participants) participant.onChange?.(state);
   }
 
@@ -306,7 +316,7 @@ export class Candidate {
     await this.#stopWithoutSave();
     for (const participant of this.#participants.toReversed()) await participant.finish?.(term, this.#stop);
     await this.#options.release(term.lock, this.#stop, this.#nextSignal.promise);
-    if (this.#stop.reason !== 'deferred') this.#waitingSinceMs = this.#options.site.client.clock.now();
+    if (!isPassOn(this.#stop)) this.#waitingSinceMs = this.#options.site.client.clock.now();
     this.#send({ type: 'released' });
   }
 }

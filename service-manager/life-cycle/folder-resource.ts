@@ -12,7 +12,7 @@ import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
 import type { FolderStore, HeldFolder, TermId } from './folder-store.ts';
 import { invariant } from './invariant.ts';
-import { isHandOver, type State, type Stop } from './machine.ts';
+import { isHandOver, isPassOn, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
 import { Precedence } from './precedence.ts';
@@ -32,6 +32,7 @@ export interface FolderResourceOptions {
   readonly probe: Probe | null;
   readonly stops: Pick<Stops, 'place' | 'isKnown' | 'record' | 'resumption'> | null;
   readonly rescue: { readonly isActive: boolean } | null;
+  readonly isDependent: boolean;
   readonly intervalMs: number;
   /** How long a standby waits for a holder that could not make its final save. */
   readonly holderWaitMs: number;
@@ -57,6 +58,7 @@ export class FolderResource implements Resource {
   #running = new AbortController();
   #finalSave: 'due' | 'failed' | 'committed' = 'due';
   #handOverAfterMs = 0;
+  #hasTakenOver = false;
   #state: State['name'] = 'joining';
 
   constructor(site: Site, options: FolderResourceOptions) {
@@ -67,9 +69,18 @@ export class FolderResource implements Resource {
     this.#newerFiles = new NewerFiles(site, options.store, options.report, this.#disk);
   }
 
-  /** Whether the standbys wait for this node's final save, and its disk can still make that. */
+  /**
+   * Whether the standbys wait for a save of this node, and its disk can still make that. A dependent also tries once to
+   * save its first files, which would otherwise need its primary to come here.
+   */
   get owesSave(): boolean {
-    return this.precedence.isAwaited && !this.hasDiskFault;
+    const { store, isDependent } = this.#options;
+    const hasFirstFiles = isDependent && !this.#hasTakenOver && store.hasFirstFiles;
+    return (this.precedence.isAwaited || hasFirstFiles) && !this.hasDiskFault;
+  }
+
+  get hasFailingSaves(): boolean {
+    return (this.#saves?.problem ?? null) !== null;
   }
 
   get hasDiskFault(): boolean {
@@ -120,6 +131,7 @@ export class FolderResource implements Resource {
     invariant(this.#site, this.#saves?.lock === lock, 'a takeover follows the admission of its term');
     await unlessAborted(Promise.all([this.#previousSave, this.#newerFiles.beforeTakeover()]), signal);
     signal.throwIfAborted();
+    this.#hasTakenOver = true;
     const startedAtMs = clock.now();
     const onOutage = (): void => saves.report('the cluster does not respond');
     const { store, stops } = this.#options;
@@ -159,7 +171,7 @@ export class FolderResource implements Resource {
     if (state.name === before) return;
     saves.isStopping = state.name === 'stopping';
     if (state.name === 'holding') void this.#saveRegularly(saves);
-    if (state.name === 'saving') this.#running.abort();
+    if (state.name === 'saving' || state.name === 'starting') this.#running.abort();
     if (state.name === 'stopped') {
       saves.held = null;
       // The stop's own record now keeps the standbys waiting.
@@ -169,7 +181,7 @@ export class FolderResource implements Resource {
       this.#site.warn('Keeping the lock until the final save has committed. Another signal gives it up.');
     if (state.name === 'released' && state.stop.isAbandoned)
       this.#site.warn('Releasing the lock without a final save. This node keeps the unsaved files.');
-    if (state.name === 'starting' && state.hasRun) {
+    if (state.name === 'starting' && state.hasRun && before !== 'stopping') {
       this.#site.warn('The service stays on this node, because its final save has failed.');
       this.#handOverAfterMs = this.#site.client.clock.now() + HANDOVER_RETRY_MS;
       this.#finalSave = 'due';
@@ -209,7 +221,7 @@ export class FolderResource implements Resource {
     this.#options.report.update({ warning: null });
     const saver = saves.held?.saver;
     // A node that only passes the lock on still has the files that it had.
-    if (saver === undefined && stop.reason === 'deferred') return;
+    if (saver === undefined && isPassOn(stop)) return;
     let isSaved = saver !== undefined && this.#finalSave === 'committed';
     if (isHandOver(stop) && lock.held && !stop.isAbandoned)
       invariant(this.#site, isSaved || saver === undefined, 'a hand-over follows a final save');

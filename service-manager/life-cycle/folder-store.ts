@@ -26,6 +26,8 @@ export interface FolderStore {
   readonly machineId?: string | undefined;
   /** Whether a purge of the service's package has deleted saved files since the last restore. */
   readonly wasPurged?: boolean;
+  /** Whether nothing is saved, and this node's files are declared the first, as of the last check. */
+  readonly hasFirstFiles: boolean;
   /** Waits for the cluster, and rejects if the folder's settings are wrong. */
   open(signal: AbortSignal): Promise<void>;
   /** Why this node could not take the folder over now. */

@@ -6,7 +6,8 @@
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.
  * - After a signal that stops the service, only the final save, another signal or the lease's end releases the lock.
  * - A hand-over, as to the preferred node or for `bramble move`, releases the lock only after a final save.
- *   A failing probe counts as one while the saves fail, because its cause may lie elsewhere.
+ *   A failing probe counts as one while the saves fail, because its cause may lie elsewhere. In a group, the final
+ *   saves of the dependents must succeed too.
  * - `rescuing` is the only state in which the service runs without the lock, and no state with the lock leads to it.
  *
  * The timers that kill a service before its lease ends (job/job-guard.ts, container/fuse.ts) do not depend on it.
@@ -36,6 +37,11 @@ export const REASONS = {
   forced: { isFinal: false, text: 'bramble move --from-last-save has requested that' },
   maintenance: { isFinal: false, text: 'a command needs the service stopped' },
   deferred: { isFinal: false, text: 'another node goes first' },
+  'better-node': { isFinal: false, text: 'more of its dependents are ready on another node' },
+  group: { isFinal: false, text: 'a dependent cannot run here, but can on another node' },
+  'dependent-unsaved': { isFinal: false, text: 'the final save of a dependent has failed' },
+  primary: { isFinal: false, text: 'the service that --with names stops, or does not run here' },
+  'primary-moves': { isFinal: false, text: 'the service that --with names moves' },
   owner: { isFinal: false, text: 'bramble failover stop has requested that' },
   resumed: { isFinal: false, text: 'bramble failover start has requested that' },
   majority: { isFinal: false, text: 'a majority responds again, so the service restarts under its lock' },
@@ -63,7 +69,7 @@ export interface Stop extends Cause {
 
 export interface Campaigning {
   readonly name: 'joining' | 'standby' | ImpededName;
-  /** What impedes the node. */
+  /** What impedes the node. A standby has it while it waits for its primary. */
   readonly detail?: string | undefined;
   readonly awaitedNode?: string | undefined;
 }
@@ -97,6 +103,7 @@ export interface Traits {
 }
 
 export const INITIAL: State = { name: 'joining' };
+const RESTARTING: State = { name: 'starting', hasRun: true };
 const STOPPED: State = { name: 'stopped', hasRun: false };
 
 /** Returns the same object if the event changes nothing. */
@@ -120,9 +127,9 @@ export function step(state: State, event: Event, traits: Traits): State {
       return stop === null ? state : { name: 'stopping', stop };
     }
     case 'stopping':
-      if (event.type === 'stopped')
-        return event.mustSave ? { ...state, name: 'saving' } : afterStop(state.stop);
-      return amend(state, event, traits);
+      if (event.type !== 'stopped') return amend(state, event, traits);
+      if (state.stop.reason === 'dependent-unsaved' && !state.stop.isFinal) return RESTARTING;
+      return event.mustSave ? { ...state, name: 'saving' } : afterStop(state.stop);
     case 'saving':
     case 'unsaved':
       return whileSaving(state, event, traits);
@@ -147,7 +154,18 @@ function whileCampaigning(state: Campaigning, event: Event, traits: Traits): Sta
 
 /** The service may work where it is, so such a stop must lose nothing. */
 export const isHandOver = ({ reason }: Stop): boolean =>
-  ['preferred', 'moved', 'unproven', 'unresponsive-unsaved'].includes(reason);
+  [
+    'preferred',
+    'moved',
+    'unproven',
+    'unresponsive-unsaved',
+    'group',
+    'primary-moves',
+    'dependent-unsaved',
+  ].includes(reason);
+
+/** The node has only passed its grant on. */
+export const isPassOn = ({ reason }: Stop): boolean => reason === 'deferred' || reason === 'better-node';
 
 /** Whether this stop leads into the state `stopped` or out of it, within one term. */
 export const keepsLock = ({ reason, isFinal }: Stop): boolean =>
@@ -201,7 +219,7 @@ function whileSaving(state: Ending, event: Event, traits: Traits): State {
   if (!stop.hasRun) return abandoned;
   if (stop.signal !== null && stop.reason !== 'orphaned')
     return name === 'unsaved' ? state : { name: 'unsaved', stop };
-  if (isHandOver(stop)) return event.type === 'save-failed' ? { name: 'starting', hasRun: true } : state;
+  if (isHandOver(stop)) return event.type === 'save-failed' ? RESTARTING : state;
   if (['maintenance', 'disk', 'forced'].includes(stop.reason)) return abandoned;
   // Nobody has planned a move, so the service must not stay down for its save.
   return event.type === 'save-overdue' ? abandoned : state;

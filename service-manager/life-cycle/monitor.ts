@@ -21,7 +21,7 @@ import { type Failures, hasFailed } from './failures.ts';
 import type { FolderResource } from './folder-resource.ts';
 import { invariant } from './invariant.ts';
 import { explainStop, isHandOver, type State, type Stop } from './machine.ts';
-import { briefly, pause } from './pause.ts';
+import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Probe } from './probe.ts';
 import type { Daemon, DaemonListener } from './program-resource.ts';
 import type { Participant, Site, Term } from './resource.ts';
@@ -43,6 +43,9 @@ export interface MonitorOptions {
   readonly failures: Failures | null;
   readonly report: StateReport;
   readonly runs: Runs;
+  /** Whether a dependent on this node waits for the service. */
+  hasDependents(): boolean;
+  readonly listeners: readonly { onCondition(condition: Condition | null): void }[];
 }
 
 export class Monitor implements Participant, DaemonListener {
@@ -78,7 +81,7 @@ export class Monitor implements Participant, DaemonListener {
 
   onChange(state: State): void {
     const { probe, daemon, runs } = this.#options;
-    if (state.name === 'starting') {
+    if (state.name === 'starting' || state.name === 'rescuing') {
       this.#instance = daemon === null ? '' : null;
       this.#workedAtMs = null;
       this.#lastRunMs = 0;
@@ -86,8 +89,10 @@ export class Monitor implements Participant, DaemonListener {
     if (state.name === 'stopping' && isHandOver(state.stop) && this.#isUp) runs.recordHandOver();
     this.#holding.abort();
     if ('stop' in state) this.#stop = state.stop;
-    if (state.name !== 'holding') return this.#enter(null);
+    if (state.name !== 'holding') this.#enter(null);
+    if (state.name !== 'holding' && state.name !== 'rescuing') return;
     this.#holding = new AbortController();
+    if (state.name === 'rescuing') return void this.#announceRescuedStart(this.#holding.signal);
     if (this.#stop?.reason === 'unresponsive-unsaved') this.#onRestartInPlace(this.#stop);
     else this.#awaitStart();
     if (probe !== null) void this.#probeRegularly(probe, this.#holding.signal);
@@ -151,6 +156,7 @@ export class Monitor implements Participant, DaemonListener {
     const cannotProbe = (condition === 'starting' && this.#hasReportedCannotRun) || undefined;
     this.#options.report.update({ cannotProbe });
     this.#options.report.setCondition(condition, reason, trouble);
+    for (const listener of this.#options.listeners) listener.onCondition(condition);
   }
 
   #awaitStart(): void {
@@ -171,6 +177,23 @@ export class Monitor implements Participant, DaemonListener {
     this.#workedAtMs = this.#sinceMs;
     this.#options.failures?.onStarted();
     this.#options.runs.recordStart();
+  }
+
+  /** A rescued service has nowhere to go, so its start only matters to its dependents. */
+  #announceRescuedStart(signal: AbortSignal): Promise<void> {
+    const { probe, listeners, hasDependents } = this.#options;
+    const { clock } = this.#site.client;
+    let probeUntilMs: number | undefined;
+    return scoped(signal, (starting, cancel) =>
+      poll(this.#site, STARTING_INTERVAL_MS_MAX, starting, async () => {
+        if (this.#instance === null || !hasDependents()) return;
+        probeUntilMs ??= clock.now() + (probe?.options.startTimeoutMs ?? 0);
+        const problem = clock.now() < probeUntilMs ? await probe?.options.run(starting) : null;
+        if (problem || starting.aborted) return;
+        for (const listener of listeners) listener.onCondition('working');
+        cancel();
+      }),
+    );
   }
 
   async #probeRegularly(probe: Probe, signal: AbortSignal): Promise<void> {

@@ -5,6 +5,7 @@ import type { Health } from '../health/health.ts';
 import { Claim, type ClaimKind, companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { poll, scoped } from './pause.ts';
+import type { Placement } from './placement.ts';
 import type { Preparation } from './preparation.ts';
 import type { Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
@@ -40,6 +41,8 @@ export interface PreferenceOptions {
   readonly folder: { readonly mayMove: boolean } | null;
   /** The preferred node downloads the folder before it claims the lock. */
   readonly preparation: Preparation | null;
+  /** The root of a group returns only with its dependents. */
+  readonly placement: Placement | null;
 }
 
 export class Preference extends Claim {
@@ -71,12 +74,12 @@ export class Preference extends Claim {
   }
 
   override async watchAsHolder(term: Term, signal: AbortSignal, mayYield: () => boolean): Promise<void> {
-    const { node, folder } = this.#options;
+    const { node, folder, placement } = this.#options;
     if (node.isThisNode) return;
     await super.watchAsHolder(
       term,
       signal,
-      () => !node.isThisNode && folder?.mayMove !== false && mayYield(),
+      () => !node.isThisNode && folder?.mayMove !== false && placement?.mayMove !== false && mayYield(),
     );
   }
 
@@ -91,7 +94,7 @@ export class Preference extends Claim {
 
   async #claim(signal: AbortSignal): Promise<void> {
     const { client, name } = this.#site;
-    const { node, health, address, runs, preparation } = this.#options;
+    const { node, health, address, runs, preparation, placement } = this.#options;
     let claim = null as LockHandle | null;
     const withdraw = async (): Promise<void> => {
       if (claim?.held) await claim.release().catch(tolerate(this.#site));
@@ -101,12 +104,13 @@ export class Preference extends Claim {
     let respondedAt = steadySince;
     let { failedChecks } = health;
     await poll(this.#site, PREFERRED.pollMs, signal, async () => {
-      await client.locks.find(name);
+      const holder = (await client.locks.find(name))?.grants[0];
       const now = client.clock.now();
       const isSteady =
         now - respondedAt <= PREFERRED_GAP_MS_MAX &&
         failedChecks === health.failedChecks &&
-        address?.isConnected !== false;
+        address?.isConnected !== false &&
+        placement?.mayTakeFrom(holder?.session) !== false;
       respondedAt = now;
       failedChecks = health.failedChecks;
       if (!isSteady) {

@@ -53,6 +53,8 @@ export interface Program {
   run(lock: Lease): Promise<{ readonly cause: Cause; readonly wasKilled: boolean }>;
   /** Like `run`, but leaves every start to the owner, who may begin once `onRunning` is called. It needs a daemon. */
   permit?(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void>;
+  /** For the rest of this run, a command receives the user's stop signal only after `stopped` has resolved. */
+  deferStopSignals?(dependents: { readonly stopped: Promise<void> }): void;
   stop(request: StopRequest): void;
 }
 
@@ -60,6 +62,7 @@ export interface ProgramOptions {
   readonly graceMs: number | null;
   readonly stopTimeoutMs: number | null;
   readonly folder: { readonly takeoverMs: number } | null;
+  readonly dependents: { readonly areAwaited: boolean } | null;
   /** Null outside bramble's units. The timeout is null if systemd does not say. */
   readonly unit: { readStopTimeoutMs(): Promise<number | null> } | null;
 }
@@ -72,6 +75,8 @@ export class ProgramResource implements Resource {
   #ended: Promise<void> | null = null;
   #unitStopMs: number | null = null;
   #isHolding = false;
+  /** When a signal arrived, if the program's stop then had to wait for the dependents. */
+  #deferredAtMs: number | null = null;
 
   constructor(site: Site, program: Program, options: ProgramOptions) {
     this.#site = site;
@@ -113,7 +118,9 @@ export class ProgramResource implements Resource {
     if (this.#timeoutAfterSignalMs() !== null) void this.#readUnitTimeout();
   }
 
-  async stop({ reason }: Stop): Promise<void> {
+  async stop(stop: Stop): Promise<void> {
+    const { reason } = stop;
+    if (this.#deferredAtMs !== null) this.#stopAfterSignal(stop);
     // `onChange` has acted on a signal, and the program's own timers act on the end of the lease.
     if (this.#ended !== null && reason !== 'signal' && reason !== 'lease')
       this.#program.stop({ isSignalled: false, timeoutMs: this.#timeoutMs() });
@@ -124,10 +131,16 @@ export class ProgramResource implements Resource {
     this.#isHolding = state.name === 'holding';
     if (state.name === 'saving' || state.name === 'released')
       invariant(this.#site, this.#ended === null, 'a program ends before the final save and the release');
-    if (state.name !== 'stopping' || state.stop.signal === null || this.#ended === null) return;
+    if (state.name !== 'stopping' || state.stop.signal === null) return;
+    if (this.#options.dependents?.areAwaited) this.#deferredAtMs ??= this.#site.client.clock.now();
+    else this.#stopAfterSignal(state.stop);
+  }
+
+  #stopAfterSignal({ isUrged }: Stop): void {
+    if (this.#ended === null) return;
     const timeoutMs = this.#timeoutAfterSignalMs();
     if (timeoutMs !== null) this.#program.stop({ isSignalled: true, timeoutMs });
-    else if (state.stop.isUrged) this.#program.stop({ isSignalled: false, timeoutMs });
+    else if (isUrged) this.#program.stop({ isSignalled: false, timeoutMs });
   }
 
   /** An owner who has used `systemctl stop` or `docker stop` probably did not want a failover. */
@@ -157,6 +170,7 @@ export class ProgramResource implements Resource {
     const unitMs = this.#unitStopMs ?? UNIT_STOP_MS_DEFAULT;
     const extraMs = timeoutMs === null ? SAVE_RESERVE_FACTOR * (folder?.takeoverMs ?? 0) : 0;
     const reserveMs = folder === null ? RELEASE_RESERVE_MS : SAVE_RESERVE_MS + extraMs;
-    return Math.min(timeoutMs ?? unitMs, unitMs - Math.min(reserveMs, unitMs / 2));
+    const spentMs = this.#deferredAtMs === null ? 0 : this.#site.client.clock.now() - this.#deferredAtMs;
+    return Math.min(timeoutMs ?? unitMs, unitMs - Math.min(reserveMs, unitMs / 2) - spentMs);
   }
 }

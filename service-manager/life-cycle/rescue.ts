@@ -16,6 +16,7 @@ import { tolerate } from './errors.ts';
 import { invariant } from './invariant.ts';
 import type { Stop } from './machine.ts';
 import { pause, poll } from './pause.ts';
+import type { Primary } from './primary.ts';
 import type { Lease, Resource, Site, Term } from './resource.ts';
 import { NO_MAJORITY_MS, RENEWAL_FRACTION_MIN, RESCUE_POLL_MS, VACANT_MS_MAX } from './timeouts.ts';
 import { RENEWALS_OF_SURVIVOR } from './witness.ts';
@@ -33,6 +34,7 @@ export interface RescueOrder {
 export class Rescue implements Resource {
   readonly #site: Site;
   readonly #order: RescueOrder;
+  readonly #primary: Primary | null;
   readonly #ended = new AbortController();
   #isWatching = false;
   /** It counts polls, because a stall of this process is no silence of the cluster. */
@@ -45,7 +47,8 @@ export class Rescue implements Resource {
   /** Null unless the service runs without the lock. */
   #term: Term<Lease> | null = null;
 
-  constructor(site: Site, order: RescueOrder) {
+  constructor(site: Site, order: RescueOrder, primary: Primary | null) {
+    this.#primary = primary;
     this.#site = site;
     this.#order = order;
   }
@@ -71,7 +74,7 @@ export class Rescue implements Resource {
     ) {
       this.#silentMs += RESCUE_POLL_MS;
       if (!isDue()) continue;
-      const obstacle = await this.#order.findObstacle();
+      const obstacle = this.#primary?.impediment?.detail ?? (await this.#order.findObstacle());
       if (!isDue()) continue;
       if (obstacle === null) return;
       if (obstacle !== reported) this.#site.warn(`Warning: the rescue cannot continue yet: ${obstacle}`);

@@ -51,6 +51,8 @@ export interface Participant {
   finishRescue?(term: Term<Lease>, stop: Stop): Promise<void>;
   /** Runs before the process ends. It must not reject. */
   leave?(): Promise<void>;
+  /** Like `onChange`, but before any participant's. */
+  beforeChange?(state: State): void;
   /** Called after every transition. */
   onChange?(state: State): void;
 }

@@ -146,6 +146,14 @@ export class Runs implements Participant {
     await this.#site.client.kv.put(this.#unstartedKey, JSON.stringify({ token } satisfies UnstartedRecord));
   }
 
+  /** Whether the service has failed here since its probe last passed on any node. */
+  async hasFailedProbe(): Promise<boolean> {
+    if (!this.#options.hasProbe) return false;
+    const records = await readRuns(this.#site.client, this.#site.name);
+    const own = records.find(({ node }) => node === this.#site.node);
+    return own?.settingsId === this.#options.settingsId && own.failedToken > lastPassOf(records);
+  }
+
   async hasUntriedStandby(): Promise<boolean> {
     return (await this.#readStandbys()).some(({ isUntried }) => isUntried);
   }

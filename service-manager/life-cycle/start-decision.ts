@@ -12,12 +12,15 @@
  * A standby that nothing holds back waits in the lock's FIFO queue. It goes to the end of that queue whenever another
  * waiter claims the lock, as a preferred node, the target of a move and `folder restore` do (claim.ts).
  *
+ * A dependent, which has --with, requests the lock only while its primary is up on this node. The root of their group
+ * gives way to a node on which more dependents are ready (`findBetterNode`), but never to no node at all.
+ *
  * Invariant: these rules only keep a node from starting. The lock alone keeps two nodes from running the service, and
  * folder/decision.ts decides whose files win. campaign.ts and admission.ts read the facts, and act on the results.
  *
  * A start that is allowed here can still end before the program runs: if the health check has failed meanwhile on a
- * node that the owner has not chosen, if another machine has the address, if the restore fails, or if `failover stop`
- * is pending. The stop then has its own reason (machine.ts).
+ * node that the owner has not chosen, if another machine has the address, if the restore fails, if `failover stop`
+ * is pending, or if the primary is no longer up. The stop then has its own reason (machine.ts).
  */
 
 import type { ImpededName } from './machine.ts';
@@ -37,7 +40,7 @@ export function ownerChoice(isRescuingHere: boolean, stop: StopPlace): OwnerClai
 
 interface Rule {
   /** The state that the node shows. */
-  readonly state: ImpededName;
+  readonly state: ImpededName | 'standby';
   /** Why the node still takes a lock that nobody holds or waits for. It saves only if the standbys wait for that. */
   readonly takesVacantLock: 'never' | 'to-save' | 'to-start';
   /** The owner's choices of this node with which the impediment does not count. */
@@ -92,6 +95,11 @@ export const IMPEDIMENTS = {
   },
   /** The folder or the program seems unusable. That check may be wrong, so a start is better than no service. */
   'not-ready': { state: 'not-ready', takesVacantLock: 'to-start', overruledBy: EITHER, afterWait: 'try' },
+  /**
+   * The service that --with names is not up on this node. It is the last, because it says nothing against the node, and
+   * must hide no other. It also forbids a start that one of those allows.
+   */
+  primary: { state: 'standby', takesVacantLock: 'to-save', overruledBy: EITHER, afterWait: 'give-up' },
 } as const satisfies Record<string, Rule>;
 
 /** Why a node stays out of the lock's queue. */
@@ -105,7 +113,7 @@ export interface Impediment {
 export interface RequestFacts {
   readonly impediments: readonly Impediment[];
   readonly choice: OwnerClaim | undefined;
-  /** Whether the standbys wait for this node's final save, and its disk can still make that. */
+  /** Whether the standbys wait for a save of this node, and its disk can still make that. */
   readonly owesSave: boolean;
   /** Whether --wait has ended. The wait for first files lasts a little longer if that is very short. */
   readonly isWaitOver: boolean;
@@ -130,10 +138,40 @@ export function decideRequest(facts: RequestFacts): RequestDecision {
     // A chosen node needs the lock in order to keep it, so a brief attempt is of no use.
     if (choice !== undefined) return { type: 'stay-out', impediment };
     if (isOver) continue;
-    if (takesVacantLock === 'to-start') return { type: 'try-start', impediment };
-    return { type: takesVacantLock === 'to-save' && owesSave ? 'try-save' : 'stay-out', impediment };
+    const lacksPrimary = impediments.some((each) => each.kind === 'primary');
+    if (takesVacantLock === 'to-start' && !lacksPrimary) return { type: 'try-start', impediment };
+    return { type: takesVacantLock !== 'never' && owesSave ? 'try-save' : 'stay-out', impediment };
   }
   return { type: 'queue', impediment: null };
+}
+
+// --- the node of a group ---------------------------------------------------------------------------------------------
+
+/** These would hold a dependent back on any node. */
+const OF_NO_NODE: readonly Impediment['kind'][] = [
+  'primary',
+  'last-holder',
+  'stopped-elsewhere',
+  'rescued-elsewhere',
+];
+
+export const isReadyForGroup = (impediments: readonly Impediment[]): boolean =>
+  impediments.every(({ kind }) => OF_NO_NODE.includes(kind));
+
+/**
+ * The first of the nodes that lack the fewest dependents, if it lacks only some of those that are `missing` here. A move
+ * to it therefore costs no member its place, and a series of such moves ends.
+ */
+export function findBetterNode<Node extends { readonly missing: readonly string[] }>(
+  missing: readonly string[],
+  others: readonly Node[],
+): Node | undefined {
+  return others
+    .filter(
+      (other) =>
+        other.missing.length < missing.length && other.missing.every((name) => missing.includes(name)),
+    )
+    .sort((a, b) => a.missing.length - b.missing.length)[0];
 }
 
 // --- after the grant -------------------------------------------------------------------------------------------------
@@ -164,6 +202,10 @@ export interface GrantFacts {
   readonly isComplete: boolean;
   /** Whether the lock is from a `try-save`. */
   readonly isUnfit: boolean;
+  /** Whether the service is a dependent whose primary is not up on this node. */
+  readonly lacksPrimary: boolean;
+  /** Whether the service is the root of a group, and a node that is better for that is in the queue. */
+  readonly hasBetterStandby: boolean;
   /** As in `RequestFacts`, but read under the lock. */
   readonly owesSave: boolean;
 }
@@ -183,7 +225,8 @@ export type StartDecision =
         | 'moving-elsewhere'
         | 'last-holder'
         | 'no-folder'
-        | 'unfit';
+        | 'unfit'
+        | 'better-node';
     };
 
 export function decideStart(facts: GrantFacts): StartDecision {
@@ -198,11 +241,14 @@ export function decideStart(facts: GrantFacts): StartDecision {
     return { type: 'pass-on', reason: 'last-holder' };
   if (!facts.isComplete) return { type: 'undecided', reason: 'reading' };
   if (facts.lacksFolder && choice !== 'stop') return { type: 'pass-on', reason: 'no-folder' };
-  if (facts.isUnfit) {
+  if (facts.isUnfit || (facts.lacksPrimary && choice === undefined)) {
     // During a stop, the files are the owner's, and only `failover start` saves them.
     const maySave = facts.owesSave && choice !== 'stop';
     return maySave ? { type: 'save-only', reason: 'unfit' } : { type: 'pass-on', reason: 'unfit' };
   }
   if (choice === 'stop') return { type: 'stay-stopped', reason: 'stopped-here' };
+  // The newest files come first, so their node starts, and hands over later.
+  if (facts.hasBetterStandby && choice === undefined && !facts.owesSave)
+    return { type: 'pass-on', reason: 'better-node' };
   return { type: 'start', reason: choice === 'rescue' ? 'rescued-here' : 'granted' };
 }

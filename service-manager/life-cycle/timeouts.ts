@@ -82,6 +82,18 @@ export const DOWNLOAD_KEPT_MS = 300_000;
 /** How long a failed holder's choice of its successor lasts. A successor that dies does not delete it. */
 export const SUCCESSOR_TTL_MS = 15_000;
 
+// --- groups ----------------------------------------------------------------------------------------------------------
+
+/** How often a dependent looks for its primary on its node. Once it has a link, it hears of a start at once. */
+export const LINK_POLL_MS = 1_000;
+/** How long the record of a member outlasts its process. */
+export const MEMBER_TTL_MS = 10_000;
+/** A group moves once another node has been better for this long. */
+export const GROUP_MOVE_AFTER_MS = 15_000;
+/** How long a planned stop waits for the dependents. After a signal, they get this part of the unit's stop timeout. */
+export const DEPENDENTS_STOP_MS_MAX = 2 * UNIT_STOP_MS_DEFAULT;
+export const DEPENDENTS_STOP_FRACTION = 1 / 3;
+
 // --- relations -------------------------------------------------------------------------------------------------------
 
 assert(BRIEF_MS > FAILOVER_BOUND_MS, 'a brief wait must outlast a leader election');
@@ -113,6 +125,14 @@ assert(SAVE_RESERVE_MS <= UNIT_STOP_MS_DEFAULT / 2, 'the default stop timeout mu
 assert(
   DOWNLOAD_KEPT_MS >= PREPARATION_MS_MAX + 2 * UNIT_STOP_MS_DEFAULT + HANDOVER_RETRY_MS,
   'a download must outlast a slow stop, and a second hand-over after a failed final save',
+);
+assert(
+  GROUP_MOVE_AFTER_MS > MEMBER_TTL_MS + IDLE_POLL_MS,
+  'the records of a dead node must expire before a group moves there',
+);
+assert(
+  BACKOFF_MS_MAX > GROUP_MOVE_AFTER_MS + 2 * IDLE_POLL_MS,
+  'a dependent that keeps failing must move its group',
 );
 assert(
   SUCCESSOR_TTL_MS > BRIEF_MS + CLAIM_WAIT_MS + FAILOVER_BOUND_MS,

@@ -14,6 +14,7 @@ import type { PreferredNode } from '../life-cycle/preference.ts';
 import { STOP_TIMEOUT_MS_MAX } from '../life-cycle/program-resource.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import { readPreferredNode } from './prefer-flags.ts';
+import { readPrimaryName } from './with-flag.ts';
 
 /** These suspend or resume a process, and so cannot end it. */
 const JOB_CONTROL = /^SIG(STOP|TSTP|TTIN|TTOU|CONT)$/;
@@ -57,6 +58,7 @@ export interface ServiceOptions extends StopOptions {
   readonly check: Check | null;
   readonly probe: ProbeSettings | null;
   readonly preferredNode: PreferredNode | null;
+  readonly primaryName: string | undefined;
   readonly folder: FolderOptions | null;
 }
 
@@ -106,6 +108,7 @@ export function readServiceOptions(context: Context): ServiceOptions {
     check: readCheck(context),
     probe: readProbe(context),
     preferredNode: readPreferredNode(context),
+    primaryName: readPrimaryName(context),
     folder: readFolder(context),
     graceMs: readGrace(context, ttlMs),
     ...readStopOptions(context),

@@ -10,6 +10,7 @@ import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { readContainer } from '../container/container-flags.ts';
 import { type Health, monitorHealth, runCheck } from '../health/health.ts';
+import { writeUnitFile } from '../health/health-file.ts';
 import { withoutChain } from '../job/inherited-tokens.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { assemble, type Role } from '../life-cycle/assemble.ts';
@@ -22,6 +23,7 @@ import { stoppedWaiting } from '../lock/acquire.ts';
 import { aliasOf } from '../records/names.ts';
 import { describeFlags, reportSetUp } from '../set-up/local-set-up.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
+import { localLinks } from './local-links.ts';
 import { OwnUnit } from './own-unit.ts';
 import { openRescueOrder } from './rescue-order.ts';
 import type { ServiceOptions } from './service-flags.ts';
@@ -63,6 +65,7 @@ export class Service {
     // Outside a unit, cron would mail it, with any password in it.
     if (options.probe !== null && context.environment.BRAMBLE_UNIT !== undefined)
       notice(context, `Probe: ${options.probe.command}`);
+    if (options.primaryName !== undefined) writeUnitFile(context, 'with', options.primaryName);
     const { preferredNode: preferred } = options;
     if (preferred !== null)
       notice(
@@ -143,6 +146,8 @@ export class Service {
         stopTimeoutMs: options.stopTimeoutMs,
         settingsId: hash('sha256', JSON.stringify(settings)).slice(0, 4),
         unit,
+        links: localLinks,
+        primaryName: options.primaryName,
         rescueOrder: unit && openRescueOrder(site, options.findAddressObstacle),
       },
     );

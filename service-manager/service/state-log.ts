@@ -43,6 +43,8 @@ export class StateLog implements Participant {
     if (isUnit) notice(context, line);
     if (state.name === 'not-ready') this.#announcement = setTimeout(announce, ANNOUNCE_AFTER_MS);
     else if (announcement !== undefined) announce();
+    else if (state.name === 'standby' && reason !== null && !isUnit)
+      notice(context, `Standing by: ${reason}.`);
     // `enable` and the playbooks conclude from the file that the unit has accepted its settings.
     this.#hasSettled ||= !('stop' in state) && state.name !== 'joining' && state.name !== 'starting';
     if (this.#hasSettled) writeUnitFile(context, 'state', state.name);

@@ -123,6 +123,10 @@ export class SupervisedProgram implements Program, Participant {
     unsubscribe();
   }
 
+  deferStopSignals(dependents: { readonly stopped: Promise<void> }): void {
+    this.#options.supervisor.deferStopSignals(() => dependents.stopped);
+  }
+
   stop(request: StopRequest): void {
     const { client, supervisor } = this.#options;
     this.#isResigning ||= !request.isSignalled;

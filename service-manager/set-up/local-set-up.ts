@@ -25,7 +25,8 @@ import type { Digest } from './file-digests.ts';
 import { MainPackage } from './main-package.ts';
 import { type Inspector, type LocalSetUp, type SetUpOptions, SetUpReport } from './set-up-report.ts';
 
-const SHOWN_FLAGS = /^(container|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
+const SHOWN_FLAGS =
+  /^(container|holder-wait|last-resort|prefer|with|(check|prefer|probe|save|start|stop)-.+)$/;
 const LASTING_FLAGS = ['unit', 'container', 'folder', 'probe'];
 const DIGEST_CHARACTERS = 8;
 const IMAGE_INTERVAL_MS = 30_000;

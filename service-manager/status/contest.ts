@@ -17,6 +17,7 @@ import type {
   CandidateFacts,
   Facts,
   FolderFacts,
+  GroupFacts,
   LifeCycleFacts,
   LockFacts,
   NodeFacts,
@@ -24,7 +25,7 @@ import type {
   Unit,
 } from './facts.ts';
 import { isDisabled, type Placed, partiesOf, placeSetUps } from './placed-set-ups.ts';
-import { nodeOf, placeOf } from './places.ts';
+import { nodeOf, placeOf, shortPlaceOf } from './places.ts';
 import { FAILED_STARTS_MIN } from './ranking.ts';
 
 /** A unit, with the name of its node. */
@@ -38,6 +39,7 @@ export interface Contest extends Omit<NamedService, 'isDisabled'> {
   readonly lock: LockFacts | undefined;
   readonly folder: FolderFacts | undefined;
   readonly lifeCycle: LifeCycleFacts | undefined;
+  readonly group: GroupFacts | undefined;
   readonly setUps: readonly Placed<SetUpFacts>[];
   readonly holder: LockFacts['holder'];
   /** What the holder says about itself. */
@@ -86,8 +88,8 @@ export const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
 
 /** Whether the service is meant to run, even if it has no holder and no known unit. */
-const isMeantToRun = ({ candidates, failures, stop }: LifeCycleFacts): boolean =>
-  stop !== undefined || candidates.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
+const isMeantToRun = ({ candidates, failures, stop, group }: LifeCycleFacts): boolean =>
+  (stop ?? group) !== undefined || candidates.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
 
 export const holderOf = (
   facts: LifeCycleFacts | undefined,
@@ -110,6 +112,7 @@ function namedHolder(
 function findRetired({ nodes, locks, recipes }: Facts): Set<string> {
   const inUse = new Set([
     ...nodes.flatMap(({ units }) => units.map(lockOf)),
+    ...(recipes?.lifeCycles ?? []).flatMap(({ name, group }) => (group === undefined ? [] : name)),
     ...(locks ?? []).flatMap((lock) => (partiesOf(lock).length > 0 ? lock.name : [])),
     ...(recipes?.setUps ?? []).flatMap((setUp) => (isDisabled(setUp, nodes) ? [] : setUp.name)),
   ]);
@@ -168,11 +171,37 @@ const NO_PARTIES: Parties = {
   standbys: [],
 };
 
+/** For a reader without the right to read keys. */
+function groupOfUnits({ nodes }: Facts, service: ServiceId): GroupFacts | undefined {
+  const members = nodes.filter((node) => typeof unitOn(node, service)?.with === 'string');
+  const word = unitOn(members[0], service)?.with;
+  return word === undefined
+    ? undefined
+    : { with: word, nodes: members.map(({ id }) => ({ node: id, isReady: true })) };
+}
+
+/** A dependent stands by outside the queue. */
+function withWaitingDependents(
+  { nodes }: Facts,
+  lock: LockFacts | undefined,
+  group: GroupFacts | undefined,
+  report: CandidateFacts | undefined,
+): LockFacts['waiters'] {
+  const queue = lock?.waiters ?? [];
+  if (group?.with === undefined) return queue;
+  const taken = partiesOf(lock).map((party) => shortPlaceOf(party, nodes));
+  const outside = group.nodes
+    .flatMap(({ node, isReady }) => (isReady && node !== report?.node ? { client: node } : []))
+    .filter((party) => !taken.includes(shortPlaceOf(party, nodes)));
+  return [...queue, ...outside];
+}
+
 function findParties(
   facts: Facts,
   service: ServiceId,
   lock: LockFacts | undefined,
   lifeCycle: LifeCycleFacts | undefined,
+  group: GroupFacts | undefined,
 ): Parties {
   const { nodes } = facts;
   const candidates = lifeCycle?.candidates ?? [];
@@ -185,7 +214,7 @@ function findParties(
   const report = holderOf(lifeCycle, lock);
   const allUnits = members.map((node) => unitOn(node, service));
   // The nodes differ while a change is rolled out, so the holder comes first.
-  const alias = [holder && unitOn(nodeOf(holder, nodes), service), report, ...allUnits, ...candidates]
+  const alias = [holder && unitOn(nodeOf(holder, nodes), service), report, ...allUnits, ...candidates, group]
     .map((each) => aliasOf(each?.alias))
     .find(Boolean);
   const units = members.flatMap((node) => (node.isDown ? [] : { ...unitOn(node, service)!, id: node.id }));
@@ -198,7 +227,7 @@ function findParties(
   if (pinned !== undefined)
     return { ...known, on: [...new Set([pinned.id, ...inKernel])], waiters: [], standbys: [] };
   // A dead client stays in the queue until its session expires, and so does a node's former process after a reboot.
-  const waiters = (lock?.waiters ?? []).filter((waiter) => {
+  const waiters = withWaitingDependents(facts, lock, group, report).filter((waiter) => {
     const node = nodeOf(waiter, nodes);
     return !node?.isDown && !((unitOn(node, service)?.state ?? '') in UNIT_PROBLEMS);
   });
@@ -225,6 +254,7 @@ export function findContests(facts: Facts): Contest[] {
     const lock = locks.get(lockName);
     const lifeCycle = lifeCycles.get(lockName);
     const isInUse = inUse.has(lockName);
+    const group = facts.recipes === null ? groupOfUnits(facts, { kind, name }) : lifeCycle?.group;
     return {
       facts,
       kind,
@@ -233,9 +263,10 @@ export function findContests(facts: Facts): Contest[] {
       isInUse,
       lock,
       lifeCycle,
+      group,
       folder: folders.get(lockName),
       setUps: placeSetUps(setUps.get(lockName) ?? [], partiesOf(lock), facts.nodes),
-      ...(isInUse ? findParties(facts, { kind, name }, lock, lifeCycle) : NO_PARTIES),
+      ...(isInUse ? findParties(facts, { kind, name }, lock, lifeCycle, group) : NO_PARTIES),
     };
   });
 }

@@ -12,6 +12,8 @@ export interface Unit {
   readonly name: string;
   /** The name of the unit or container that it runs. */
   readonly alias?: string | undefined;
+  /** The value of --with, while its process runs. */
+  readonly with?: string | undefined;
   /** `unhealthy`: it runs, but its health check fails. `unknown`: systemd did not respond. */
   readonly state: 'running' | 'unhealthy' | 'failed' | 'stopped' | 'unknown';
   /** Why it is unhealthy or has failed. It never has a program's output, because agents publish it without a token. */
@@ -135,12 +137,21 @@ export interface NewerFilesFacts {
   readonly isTooLarge?: boolean | undefined;
 }
 
+export interface GroupFacts {
+  /** The value of --with. A root has none. */
+  readonly with?: string | undefined;
+  readonly alias?: string | undefined;
+  readonly nodes: readonly { readonly node: string; readonly isReady: boolean }[];
+}
+
 /** The life cycle of the service that runs under the lock `name`. */
 export interface LifeCycleFacts {
   readonly name: string;
   readonly candidates: readonly CandidateFacts[];
   readonly failures: readonly FailureFacts[];
   readonly newerFiles: readonly NewerFilesFacts[];
+  /** Present while it is a member of a group on any node. */
+  readonly group?: GroupFacts | undefined;
   /** Present from `failover stop` until `failover start`. */
   readonly stop?:
     | { readonly node: string; readonly stoppedMsAgo: number; readonly path?: string | null }

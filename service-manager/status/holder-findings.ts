@@ -98,7 +98,13 @@ function lockFindings(contest: Contest): Finding[] {
   for (const node of nodes) {
     const unit = unitOn(node, contest);
     if (unit === undefined || (isDead && node === holderNode)) continue;
-    const problem = describeNodeTrouble(node, unit, node === holderNode || isWaiting(node, lock, nodes));
+    const problem = describeNodeTrouble(
+      node,
+      unit,
+      node === holderNode ||
+        isWaiting(node, lock, nodes) ||
+        waiters.some((waiter) => nodeOf(waiter, nodes) === node),
+    );
     if (problem !== null) findings.push({ code: 'node-trouble', problem });
   }
   // The address is removed before the final save.

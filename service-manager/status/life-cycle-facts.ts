@@ -4,6 +4,7 @@ import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.t
 import type { Client, KvEntry } from '../../core/index.ts';
 import { BY_HAND, parseStop } from '../records/by-hand.ts';
 import { DISK_FAULTS } from '../records/disk-faults.ts';
+import { type MemberRecord, parseMembers } from '../records/groups.ts';
 import {
   CONDITIONS,
   CRASHES_MAX,
@@ -22,7 +23,7 @@ import {
   type UnstartedRecord,
 } from '../records/life-cycles.ts';
 import { aliasOf } from '../records/names.ts';
-import type { CandidateFacts, LifeCycleFacts, NewerFilesFacts, SetbackFacts } from './facts.ts';
+import type { CandidateFacts, GroupFacts, LifeCycleFacts, NewerFilesFacts, SetbackFacts } from './facts.ts';
 
 const TEXT_CHARACTERS_MAX = 400;
 
@@ -137,6 +138,17 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
   };
 }
 
+function groupOf(members: readonly MemberRecord[]): GroupFacts {
+  const word = members.find((member) => member.with !== undefined)?.with;
+  const alias = members.find((member) => member.alias !== undefined)?.alias;
+  const nodes = members.map(({ node, isReady }) => ({ node: shorten(node), isReady }));
+  return {
+    ...(word !== undefined && { with: shorten(word) }),
+    ...(alias && { alias }),
+    nodes: nodes.sort((a, b) => (a.node < b.node ? -1 : 1)),
+  };
+}
+
 /** `elections` has the keys below ELECTIONS_PREFIX. */
 export async function readLifeCycles(
   client: Client,
@@ -150,7 +162,11 @@ export async function readLifeCycles(
       /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|unstarted@|failures$|stop$)/.exec(key)?.[1],
   );
   const keys = new Set(elections.map(({ key }) => key));
-  return [...byName].flatMap(([name, own]) =>
-    name === undefined ? [] : factsOf(name, own, keys.has(ELECTIONS_PREFIX + name)),
-  );
+  const groups = Map.groupBy(parseMembers(elections), ({ name }) => shorten(name));
+  return [...new Set([...byName.keys(), ...groups.keys()])].flatMap((name) => {
+    if (name === undefined) return [];
+    const members = groups.get(name);
+    const facts = factsOf(name, byName.get(name) ?? [], keys.has(ELECTIONS_PREFIX + name));
+    return members === undefined ? facts : { ...facts, group: groupOf(members) };
+  });
 }

@@ -20,6 +20,7 @@ type Remark =
   | 'lost-folder'
   | 'no-folder'
   | 'check-of-service'
+  | 'absent-dependent'
   | 'needs-rescue';
 
 export type Code = (typeof SERVICES | typeof RECIPES)[number]['code'] | Remark;
@@ -53,7 +54,13 @@ export interface Line extends Pick<ServiceRow, 'level' | 'state'> {
 
 /** The remedies of holder-findings.ts. */
 const OF_HOLDER = ['conflict', 'pinned', 'address-advice', 'dead-holder'] as const;
-const OF_FILES_OR_HOLDER = ['lost-folder', 'no-folder', ...OF_HOLDER, 'newer-files'] as const;
+const OF_FILES_OR_HOLDER = [
+  'lost-folder',
+  'no-folder',
+  'absent-dependent',
+  ...OF_HOLDER,
+  'newer-files',
+] as const;
 
 const DEGRADED = {
   level: 'warning',
@@ -98,6 +105,11 @@ const WEAKNESSES = [
     code: 'follows-failed-start',
     ...DEGRADED,
     when: 'The previous start has failed on a node that is now a standby, and the holder’s start has yet to succeed.',
+  },
+  {
+    code: 'apart',
+    ...DEGRADED,
+    when: 'A service with --with runs on another node than its primary.',
   },
   {
     code: 'held-back',
@@ -195,6 +207,12 @@ export const SERVICES = [
     when: 'The same, but the locks cannot be read, or the service may no longer be in use.',
   },
   {
+    code: 'broken-group',
+    level: 'failure',
+    state: 'waiting',
+    when: 'The service runs nowhere, because its --with names no service, or one that in turn waits for it.',
+  },
+  {
     code: 'final-save-failed',
     level: 'failure',
     state: 'not saved',
@@ -263,6 +281,19 @@ export const SERVICES = [
     when: 'The locks cannot be read, as without a majority of the servers.',
   },
   {
+    code: 'primary-down',
+    level: 'warning',
+    state: 'waiting',
+    when: 'The service waits for the one that its --with names, which runs nowhere.',
+  },
+  {
+    code: 'awaits-primary',
+    along: WEAKNESSES.map(({ code }) => code),
+    ...DEGRADED,
+    state: 'waiting',
+    when: 'The same, but that one is starting, moving or stopped, and this one would otherwise be `degraded`.',
+  },
+  {
     code: 'former-address',
     level: 'warning',
     state: 'no holder',
@@ -309,6 +340,12 @@ export const SERVICES = [
   },
   ...WEAKNESSES,
 
+  {
+    code: 'awaits-primary',
+    level: 'ok',
+    state: 'waiting',
+    when: 'The service waits for the one that its --with names, which is starting, moving or stopped.',
+  },
   {
     code: 'starting',
     level: 'ok',

@@ -230,6 +230,12 @@ export const adviseOnDeadHolder = (node: string, hasStandby: boolean): Advice =>
 const showCommand = ({ kind, name }: { readonly kind: string; readonly name: string }): string =>
   `sudo bramble ${kind === 'address' ? 'vip' : 'failover'} show ${word(name, 'NAME')}`;
 
+export const remedyForBrokenGroup = (service: Parameters<typeof showCommand>[0]): string =>
+  `set that service up, or correct --with on every node. To see a node’s settings, run there:\n  ${showCommand(service)}`;
+
+export const remedyForAbsentDependent = (service: Parameters<typeof showCommand>[0], node: string): string =>
+  `start it on ${word(node, 'that node')}, with the same --client-name as its primary, or none. The group moves by itself only if another node is ready for more of its members. To see a node’s settings, run there:\n  ${showCommand(service)}`;
+
 export const remedyForMissingPart = (service: Parameters<typeof showCommand>[0], model: string): string =>
   `set the service up alike on every node, because a node takes over even without the unit, the container or the command. To print the commands, run on ${word(model, 'a node that has it')}:\n  ${showCommand(service)}`;
 

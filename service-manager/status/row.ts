@@ -31,6 +31,10 @@ export interface ServiceRow {
   readonly name: string;
   /** The name of the unit or container that it runs. */
   readonly alias?: string | undefined;
+  /** The name of the row of its primary, which it follows in the list. */
+  readonly with?: string;
+  /** Present if it runs nowhere only because that primary does not. */
+  readonly awaitsPrimary?: true;
   readonly level: (typeof LEVELS)[number];
   readonly state: RowState;
   /** The holder, the leader, the instances, the workers, or the node of the last run. */

@@ -3,9 +3,12 @@
  * The rules report findings, and ranking.ts chooses among them. No IO, so that it also runs in a browser.
  */
 
+import { chainOf, findPrimary } from '../records/groups.ts';
+import { lockOf } from '../records/names.ts';
 import { editFindings, rescueFindings, rescuingNodes, stopFindings } from './by-hand-findings.ts';
 import { type Contest, findContests } from './contest.ts';
 import type { Facts } from './facts.ts';
+import { type Member, membersOf, withGroupFindings } from './group-findings.ts';
 import { holderFindings } from './holder-findings.ts';
 import {
   candidateFindings,
@@ -42,9 +45,21 @@ const RULES = [
   editFindings,
 ];
 
-function contestRow(contest: Contest): ServiceRow {
+function contestRow(contest: Contest, members: readonly Member[]): ServiceRow {
   const { facts, kind, name, alias } = contest;
-  const { level, state, ...texts } = judge(RULES.flatMap((rule) => rule(contest)));
+  const findings = withGroupFindings(
+    contest,
+    members,
+    RULES.flatMap((rule) => rule(contest)),
+  );
+  const { level, state, ...texts } = judge(findings);
+  const primary = contest.group && findPrimary(members, lockOf(contest));
+  const group = primary && {
+    with: primary.contest.name,
+    ...(findings.some(({ code }) => code === 'primary-down' || code === 'awaits-primary') && {
+      awaitsPrimary: true as const,
+    }),
+  };
   const isRescued = state === 'rescued';
   const unfit = [
     ...(facts.isRollout ? [] : findGaps(contest).map(({ place }) => place)),
@@ -55,15 +70,26 @@ function contestRow(contest: Contest): ServiceRow {
   const standbys = contest.standbys
     .map((standby) => placeOf(standby, facts.nodes))
     .filter((place) => !unfit.includes(place));
-  return { kind, name, ...(alias && { alias }), level, state, on, standbys, ...texts };
+  return { kind, name, ...(alias && { alias }), ...group, level, state, on, standbys, ...texts };
 }
 
-/** Whatever needs attention comes first. */
+/** Whatever needs attention comes first. A group has the place of its worst member, and is in the order of its starts. */
 export function serviceRows(facts: Facts): ServiceRow[] {
-  const rows = [...findContests(facts).map(contestRow), ...recipeRows(facts)];
+  const members = membersOf(findContests(facts));
+  const chains = new Map(
+    members.map(({ name, contest }) => [
+      contestRow(contest, members),
+      contest.group ? chainOf(members, name) : [name],
+    ]),
+  );
+  const rows = [...chains.keys(), ...recipeRows(facts)];
   const rank = ({ level, kind }: ServiceRow): number =>
     LEVELS.indexOf(level) * KINDS.length + KINDS.indexOf(kind);
-  return rows.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+  rows.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+  const pathOf = (row: ServiceRow): string => chains.get(row)?.toReversed().join(' ') ?? '';
+  return [...Map.groupBy(rows, (row) => chains.get(row)?.at(-1) ?? row).values()].flatMap((group) =>
+    group.sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1)),
+  );
 }
 
 /** A row's details as phrases, with its standbys. */

@@ -211,6 +211,7 @@ export async function readNodeUnits(
     const folder = join(root, 'run', file.split('@')[0] as string, names.name);
     const status = statuses?.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
     const phase = (await readFile(join(folder, 'state'), 'utf8').catch(() => '')).trim();
+    const primary = (await readFile(join(folder, 'with'), 'utf8').catch(() => '')).trim();
     const startedAt = await readRescueStart(root, lockOf(names));
     const hasService =
       names.kind === 'address' && !names.alias && (await hasFolderOrCommand(root, file, names.name));
@@ -219,6 +220,7 @@ export async function readNodeUnits(
       hasAddress: false,
       ...status,
       ...(hasService && { hasService }),
+      ...(primary !== '' && { with: primary }),
       ...(startedAt !== null && { rescue: { startedAt, isRunning: phase === 'rescuing' } }),
     };
     const unit =

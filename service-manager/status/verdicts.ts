@@ -15,7 +15,8 @@ import { withFailedWorkers } from './worker-rows.ts';
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */
 export const VERDICTS_MAX = 100;
 
-export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'alias' | 'level' | 'state'> {
+export interface Verdict
+  extends Pick<ServiceRow, 'kind' | 'name' | 'alias' | 'level' | 'state' | 'awaitsPrimary'> {
   /** For an address or an election, the member that holds it, `other`, `unknown` or `nobody`. */
   readonly holder?: string;
   /** Its crashes in the last hour, and the nodes on which its folder's disk fails. A worse state would hide both. */
@@ -34,12 +35,13 @@ export interface PublicFacts {
   readonly setUps: readonly SetUpFacts[];
 }
 
-const verdictOf = ({ kind, name, alias, level, state }: ServiceRow): Verdict => ({
+const verdictOf = ({ kind, name, alias, level, state, awaitsPrimary }: ServiceRow): Verdict => ({
   kind,
   name,
   ...(alias && { alias }),
   level,
   state,
+  ...(awaitsPrimary && { awaitsPrimary }),
 });
 export const rowOf = (verdict: Verdict): ServiceRow => ({
   ...verdict,

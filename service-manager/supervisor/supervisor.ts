@@ -265,6 +265,17 @@ export class Supervisor {
     return { end, isStopped: false, exitCode: () => EXIT.timeLimit };
   }
 
+  /** For the rest of this run, passes a signal that ends a service on to CMD only after `beforeStop`. */
+  deferStopSignals(beforeStop: () => Promise<void>): void {
+    const { job } = this;
+    if (job.relaySignals === undefined) return;
+    job.relaySignals();
+    this.signals.setHandler((signal) => {
+      if (STOP_SIGNALS.includes(signal)) void beforeStop().then(() => job.signal(signal));
+      else job.signal(signal);
+    });
+  }
+
   /**
    * Whether CMD exited with 0 after a termination signal. It may have handled the signal by stopping early, so its work
    * must not be recorded as done.

@@ -41,6 +41,7 @@ import {
   unitsWithSettings,
 } from './installed.ts';
 import { keepLosingFiles } from './losing-files.ts';
+import { requireGroupSupport } from './older-nodes.ts';
 import { type Plan, planChange } from './plan.ts';
 import { readFacts } from './plan-facts.ts';
 import { afterEntry, describeResult, type Target } from './rules.ts';
@@ -115,6 +116,7 @@ async function applyEntry(
     leaving: isDryRun ? leavingUnits(declaration) : [],
   });
   const present = isSetUp(unit) ? installed.present : null;
+  await requireGroupSupport(present, wanted);
   const plan = planChange(present, describeResult(installed, target), {
     ...(await readFacts(unit, 'inventory', target)),
     isFirst,

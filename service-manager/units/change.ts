@@ -22,6 +22,7 @@ import { INVENTORY_LISTS } from './entry.ts';
 import { inspectService, type UnitOptions } from './inspection.ts';
 import { hasUnsavedFiles, isFromInventory, isSetUp, settingsFile } from './installed.ts';
 import { keepLosingFiles } from './losing-files.ts';
+import { requireGroupSupport } from './older-nodes.ts';
 import { type Plan, planChange } from './plan.ts';
 import { readFacts, readFolderFacts, readProperty, withFirstMark } from './plan-facts.ts';
 import { describeResult, type Installed, type Target } from './rules.ts';
@@ -94,6 +95,7 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
   const hasNewFile = target.file !== installed.file || !thisNode.has(settingsFile(instance));
   const hasNewDropIn = !target.keepsDropIn && dropInText(instance, grants) !== installed.dropIn;
   const present = isSetUp(instance) ? installed.present : null;
+  await requireGroupSupport(present, wanted);
   const plan = planChange(present, wanted, {
     ...(await readFacts(instance, origin, target)),
     named,

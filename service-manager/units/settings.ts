@@ -44,6 +44,7 @@ const TABLE = {
   'probe-start-timeout': { templates: SERVICES, requires: ['probe'] },
   prefer: { templates: SERVICES },
   'prefer-after': { templates: SERVICES, requires: ['prefer'] },
+  with: { templates: SERVICES },
   ttl: { templates: TEMPLATES },
   grace: { templates: TEMPLATES, requires: JOBS },
   'stop-signal': { templates: SERVICES, isKeptByEntry: true, shapesDropIn: true, requires: JOBS },

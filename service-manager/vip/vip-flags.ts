@@ -9,6 +9,7 @@ import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
 import { PROBE_FLAGS } from '../health/probe-flags.ts';
 import { PREFER_FLAGS } from '../service/prefer-flags.ts';
 import { readServiceOptions, type ServiceOptions, STOP_FLAGS } from '../service/service-flags.ts';
+import { WITH_FLAG } from '../service/with-flag.ts';
 import { GRACE_FLAG, readTtl, TTL_FLAG, VIP_TTL_MS_MIN } from '../supervisor/hold-flags.ts';
 
 const TTL_MIN = formatDuration(VIP_TTL_MS_MIN);
@@ -17,6 +18,7 @@ export const VIP_FLAGS: readonly Flag[] = [
   ...CHECK_FLAGS,
   ...PROBE_FLAGS,
   ...PREFER_FLAGS,
+  WITH_FLAG,
   {
     name: 'last-resort',
     type: 'switch',

@@ -47,7 +47,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
 Scenarios: ${SCENARIO_NAMES.join(', ')}
 Scenarios of --liveness: ${SCRIPT_NAMES.join(', ')}
 Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
-Scenarios of --services: ${EPISODE_NAMES.join(', ')}
+Scenarios of --services: ${EPISODE_NAMES.join(', ')}, or groups, which draws only groups
 mixed-releases runs servers of the previous release from git history, with upgrades and rollbacks as faults. With --load,
 it gives that release the followers and a quarter of the clients; servers=X.Y.Z and clients=X.Y.Z give it all of them.
 With --api, it gives it all servers, and the clients append concurrently.

@@ -20,20 +20,28 @@ export class Stage {
   readonly cluster: Incarnation;
   readonly releases: readonly Release[];
 
-  constructor(runner: Runner, releases: readonly Release[] = [], plan: Partial<ClusterPlan> = {}) {
+  /** Instead of a plan, it may get the cluster of another stage. */
+  constructor(
+    runner: Runner,
+    releases: readonly Release[] = [],
+    plan: Partial<ClusterPlan> | Incarnation = {},
+  ) {
     this.releases = releases;
     this.runner = runner;
     this.prng = runner.prng;
-    this.cluster = new Incarnation(runner, {
-      servers: this.prng.chance(0.25) ? 5 : 3,
-      version: releases.length === 0 ? CLUSTER_VERSION : PREVIOUS_RELEASE.clusterVersion,
-      upgrade: 'done',
-      features: [],
-      disks: 'ample',
-      syncMs: FAST_SYNC_MS,
-      snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES,
-      ...plan,
-    });
+    this.cluster =
+      plan instanceof Incarnation
+        ? plan
+        : new Incarnation(runner, {
+            servers: this.prng.chance(0.25) ? 5 : 3,
+            version: releases.length === 0 ? CLUSTER_VERSION : PREVIOUS_RELEASE.clusterVersion,
+            upgrade: 'done',
+            features: [],
+            disks: 'ample',
+            syncMs: FAST_SYNC_MS,
+            snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES,
+            ...plan,
+          });
   }
 
   get now(): number {

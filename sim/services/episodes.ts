@@ -1,6 +1,7 @@
 /** What happens to a service whose nodes are all in their places, and what each episode promises. */
 
 import { BACKOFF_MS_MAX, READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
+import { GROUP_EPISODES } from './group-episodes.ts';
 import { HEALTH_EPISODES } from './health-episodes.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
@@ -194,4 +195,5 @@ export const EPISODES = {
   ...HEALTH_EPISODES,
   ...OWNER_EPISODES,
   ...PREPARED_EPISODES,
+  ...GROUP_EPISODES,
 } as const satisfies Record<string, Episode>;

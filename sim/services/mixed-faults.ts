@@ -102,22 +102,30 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 export async function mixFaults(stage: ServiceStage): Promise<void> {
   const { prng } = stage;
   const active: unknown[] = [];
+  const { members } = stage;
   const inject = (node: ServiceNode, kind = prng.pick(Object.keys(FAULTS))): void => {
-    stage.recordFault(kind === 'signal' ? `signal-while-${node.state}` : kind, node.name);
-    active.push((FAULTS[kind] as Fault)(stage, node, prng.between(100, 2 * TTL_MS)));
+    const member = members.find(({ nodes }) => nodes.includes(node)) as ServiceStage;
+    stage.recordFault(
+      kind === 'signal' ? `signal-while-${node.state}` : kind,
+      `${node.name} ${member.lockName}`,
+    );
+    active.push((FAULTS[kind] as Fault)(member, node, prng.between(100, 2 * TTL_MS)));
   };
   const aimed: Promise<void>[] = [];
-  stage.onState = (node) => {
+  const aim = (node: ServiceNode): void => {
     if (aimed.length >= AIMED_MAX || !prng.chance(AIMED_CHANCE)) return;
     const kind = prng.chance(0.5) ? 'signal' : undefined;
     aimed.push(stage.pause(prng.pick([0, 5, 100])).then(() => inject(node, kind)));
   };
+  for (const member of members) member.onState = aim;
+  stage.hasHadMixedFaults = true;
   for (let left = prng.between(3, 8); left > 0; left--) {
-    inject((prng.chance(0.6) && stage.holder) || prng.pick(stage.nodes));
+    const { holder, nodes } = members.length > 1 ? prng.pick(members) : stage;
+    inject((prng.chance(0.6) && holder) || prng.pick(nodes));
     await stage.pause(prng.between(0, TTL_MS));
   }
   await Promise.all(active);
-  stage.onState = () => {};
+  for (const member of members) member.onState = () => {};
   await Promise.all(aimed);
   await Promise.all(active);
 }

@@ -140,6 +140,10 @@ export class ModelFolder implements FolderStore {
     return this.#isSaved || this.#disk.first !== null ? null : { kind: 'no-first-files' };
   }
 
+  get hasFirstFiles(): boolean {
+    return !this.#isSaved && this.#disk.first !== null;
+  }
+
   async lastTerm(): Promise<Held | null> {
     return this.#disk.fault === 'io-errors' ? null : this.#disk.marker;
   }

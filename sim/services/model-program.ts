@@ -44,6 +44,7 @@ export interface Host {
   isHung: boolean;
   onStart(): void;
   onKill(): void;
+  onStopSignal?(): void;
   write(): void;
 }
 
@@ -54,6 +55,7 @@ interface Run {
   /** What a daemon knows, but may not have reported yet. */
   instance: string | null;
   servesFromMs: number;
+  dependents?: { readonly stopped: Promise<void> };
   readonly timers: Map<TimerName, Timer>;
   end(exitCode: number | null): void;
 }
@@ -157,9 +159,22 @@ export class ModelProgram implements Program {
     this.#guard(this.#run, isSignalled ? state : { ...state, stopRequestedAtMs: this.#clock.now() });
   }
 
+  deferStopSignals(dependents: { readonly stopped: Promise<void> }): void {
+    if (this.#run !== null) this.#run.dependents = dependents;
+  }
+
+  /** The user's stop signal reaches the wrapper. `onSignal` is the life cycle's. */
+  relaySignal(onSignal: () => void): void {
+    const run = this.#run;
+    if (run?.dependents === undefined) this.signal();
+    onSignal();
+    void run?.dependents?.stopped.then(() => run === this.#run && this.signal());
+  }
+
   /** The program receives its stop signal. */
   signal(): void {
     const [run, { stopMs }] = [this.#run, this.#kind];
+    if (run !== null && !run.isSignalled) this.#host.onStopSignal?.();
     if (run === null || run.isSignalled || stopMs === null) return;
     run.isSignalled = true;
     this.#schedule(run, 'exit', stopMs, () => {

@@ -20,6 +20,7 @@ import type { ServerProcess } from '../world/server-process.ts';
 import type { History } from './history.ts';
 import { ModelAddress, ModelKernel } from './model-address.ts';
 import { Disk, ModelFolder, PREFETCH_MS, type StoredHead } from './model-folder.ts';
+import type { ModelLinks } from './model-links.ts';
 import { type Defect, GRACE_MS, type Host, type KINDS, ModelProgram } from './model-program.ts';
 
 /** The times are about a fifth of the units', so that a seed is quick. */
@@ -45,6 +46,8 @@ export interface Setup {
   readonly probeFailures: number;
   /** Whether the folder is large enough for its moves to be prepared. */
   readonly isLarge: boolean;
+  /** Whether it is the root of a group. */
+  readonly isGroup: boolean;
 }
 
 export interface Surroundings extends Stage {
@@ -52,6 +55,12 @@ export interface Surroundings extends Stage {
   readonly lockName: string;
   readonly history: History;
   readonly nodes: readonly ServiceNode[];
+  readonly links: ModelLinks;
+  /** The service that it runs with, and all of its group, beginning with the root. */
+  readonly primary: Surroundings | null;
+  readonly members: readonly Surroundings[];
+  /** This service's unit on the machine of `node`. */
+  on(node: ServiceNode): ServiceNode;
   /** Whether no partition separates them. */
   areConnected(one: ServiceNode, other: ServiceNode): boolean;
   onState(node: ServiceNode, state: State): void;
@@ -84,6 +93,7 @@ export class ServiceNode implements Host {
   /** How often the service was started here, and how often it was killed instead of stopping by itself. */
   starts = 0;
   kills = 0;
+  onStopSignal = (): void => {};
   readonly #stage: Surroundings;
   #isWanted = false;
   #hasRescuedAddress = false;
@@ -108,6 +118,21 @@ export class ServiceNode implements Host {
 
   get state(): State['name'] | 'off' {
     return this.#process?.candidate.state.name ?? 'off';
+  }
+
+  /** Those of all members of the group on this machine. */
+  get units(): ServiceNode[] {
+    return this.#stage.members.map((member) => member.on(this));
+  }
+
+  get primary(): ServiceNode | undefined {
+    return this.#stage.primary?.on(this);
+  }
+
+  /** Whether it is a dependent, and its primary has no process here. */
+  get lacksPrimary(): boolean {
+    const { primary } = this;
+    return primary !== undefined && primary.#process?.program.isRunning !== true;
   }
 
   /** A frozen node cannot stop its service, and does so when it resumes. */
@@ -150,6 +175,8 @@ export class ServiceNode implements Host {
 
   onStart(): void {
     if (this.lacksFolder) this.#stage.runner.fail(`the service starts on ${this.name} without its folder`);
+    if (this.lacksPrimary && this.state !== 'stopped')
+      this.#stage.runner.fail(`${this.#stage.lockName} starts on ${this.name} without its primary`);
     this.starts++;
     this.#requireAlone();
   }
@@ -234,17 +261,19 @@ export class ServiceNode implements Host {
 
   boot(): void {
     this.server.start();
-    this.#bootedAtMs ??= this.#stage.now;
-    this.#isWanted = true;
-    if (this.#process === null) this.#startProcess();
+    for (const unit of this.units) {
+      unit.#bootedAtMs ??= this.#stage.now;
+      unit.#isWanted = true;
+      if (unit.#process === null) unit.#startProcess();
+    }
   }
 
   signal(signal: NodeJS.Signals): void {
     const process = this.#process;
     if (process === null) return;
     this.#stage.cluster.events.soon(process.life, () => {
-      if (STOP_SIGNALS.includes(signal)) process.program.signal();
-      process.candidate.signal(signal);
+      if (STOP_SIGNALS.includes(signal)) process.program.relaySignal(() => process.candidate.signal(signal));
+      else process.candidate.signal(signal);
     });
   }
 
@@ -263,10 +292,10 @@ export class ServiceNode implements Host {
   }
 
   async powerOff(): Promise<void> {
-    await this.stopUnit();
+    await Promise.all(this.units.map((unit) => unit.stopUnit()));
     const { life } = this.server;
     this.server.stop();
-    this.#bootedAtMs = null;
+    for (const unit of this.units) unit.#bootedAtMs = null;
     await this.#stage.until(() => life?.dead !== false);
   }
 
@@ -279,21 +308,25 @@ export class ServiceNode implements Host {
   }
 
   cutPower(): void {
-    this.#isWanted = false;
-    this.crashUnit();
+    for (const unit of this.units) {
+      unit.#isWanted = false;
+      unit.crashUnit();
+      unit.#bootedAtMs = null;
+      void unit.kernel.remove();
+    }
     this.server.kill();
-    this.#bootedAtMs = null;
-    void this.kernel.remove();
   }
 
-  async freeze(forMs: number): Promise<void> {
-    const lives = [this.#process?.life, this.server.life].flatMap((life) => life ?? []);
+  async freeze(forMs: number, units = this.units): Promise<void> {
+    const lives = [...units.map((unit) => unit.#process?.life), this.server.life].flatMap(
+      (life) => life ?? [],
+    );
     for (const life of lives) life.paused = true;
     await this.#stage.pause(forMs);
-    this.#thawedAtMs = this.#stage.now;
+    for (const unit of units) unit.#thawedAtMs = this.#stage.now;
     for (const life of lives) this.#stage.cluster.events.resume(life);
     await this.#stage.pause(1);
-    if (this.runsService) this.#requireAlone();
+    for (const unit of units) if (unit.runsService) unit.#requireAlone();
   }
 
   async readStopTimeoutMs(): Promise<number> {
@@ -301,7 +334,10 @@ export class ServiceNode implements Host {
   }
 
   #endProcess(): void {
-    if (this.#process !== null) this.#process.life.dead = true;
+    if (this.#process !== null) {
+      this.#process.life.dead = true;
+      this.#stage.links.onDeath(this.#process.life);
+    }
     this.#process = null;
     this.#stage.cluster.clock.after(RESTART_MS, () => {
       if (this.#isWanted && this.#process === null) this.#startProcess();
@@ -312,7 +348,7 @@ export class ServiceNode implements Host {
     const { cluster, runner, setup, lockName } = this.#stage;
     const life = cluster.newLife(this.name);
     const client = new Client({ ...cluster.ports(life), name: this.name });
-    const log = (text: string): void => runner.log?.(`${this.name} unit: ${text}`);
+    const log = (text: string): void => runner.log?.(`${this.name} ${lockName}: ${text}`);
     const health = new Health(2, log);
     const check = (): void => {
       health.record(this.failsCheck ? 'fails' : null);
@@ -336,6 +372,8 @@ export class ServiceNode implements Host {
         name === null ? null : { name, isThisNode: name === this.name, afterMs: PREFER_AFTER_MS },
       folder: this.lacksFolder ? null : { store, intervalMs: SAVE_INTERVAL_MS, holderWaitMs: HOLDER_WAIT_MS },
       settingsId: '',
+      links: this.#stage.links.of(life),
+      primaryName: this.#stage.primary?.lockName,
       unit: this,
       rescueOrder: this.isRescuing
         ? {

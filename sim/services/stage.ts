@@ -1,4 +1,7 @@
-/** Three nodes that share a service, their owner's view through `status`, and the checks after each episode. */
+/**
+ * Three nodes that share a service, their owner's view through `status`, and the checks after each episode. Each member
+ * of a group has a stage of its own, on the same machines.
+ */
 
 import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
@@ -13,7 +16,7 @@ import { moveLock } from '../../service-manager/life-cycle/move-request.ts';
 import { readStop } from '../../service-manager/life-cycle/stops.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/timeouts.ts';
 import { reportKey } from '../../service-manager/records/folders.ts';
-import { lockOfAddress } from '../../service-manager/records/names.ts';
+import { lockOfAddress, serviceOfLock } from '../../service-manager/records/names.ts';
 import { NO_RECIPES } from '../../service-manager/status/facts.ts';
 import { readLifeCycles } from '../../service-manager/status/life-cycle-facts.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
@@ -23,6 +26,7 @@ import type { Runner } from '../runner.ts';
 import { History } from './history.ts';
 import { ADDRESS } from './model-address.ts';
 import { commit, type ModelHead, PATH, readHead, type StoredHead } from './model-folder.ts';
+import { ModelLinks } from './model-links.ts';
 import { KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
 
@@ -38,6 +42,9 @@ const FALSE_OK_MS_MAX = 2 * TTL_MS;
 /** For this long after a rescuing node can reach a majority again, it may still run a second copy. */
 const TWO_COPIES_MS_MAX = TTL_MS + 10_000;
 
+/** For this long after its primary's end, a dependent may be stopping, after its own dependents. */
+const LONE_DEPENDENT_MS_MAX = UNIT_STOP_MS;
+
 export interface Episode {
   /** Whether it may lose more than a crash does, which `status` must then report. */
   readonly mayLose: boolean;
@@ -51,15 +58,24 @@ export class ServiceStage extends Stage {
   readonly lockName: string;
   readonly history = new History();
   readonly nodes: readonly ServiceNode[];
+  readonly links: ModelLinks;
+  readonly primary: ServiceStage | null;
+  readonly members: ServiceStage[];
+  hasHadMixedFaults = false;
   /** Called after each transition of any node. */
   onState: (node: ServiceNode, state: State) => void = () => {};
   /** No fault affects the owner's machine. */
   readonly #owner: Client;
-  readonly #cuts = new Set<readonly ServiceNode[]>();
+  readonly #cuts: Set<readonly string[]>;
 
-  constructor(runner: Runner, needs: Partial<Setup>) {
-    super(runner, [], { servers: 3, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
+  constructor(runner: Runner, needs: Partial<Setup>, primary: ServiceStage | null = null) {
+    super(runner, [], primary?.cluster ?? { servers: 3, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
     const { prng, cluster } = this;
+    this.primary = primary;
+    this.links = primary?.links ?? new ModelLinks(cluster.events);
+    this.#cuts = primary === null ? new Set() : primary.#cuts;
+    this.members = primary?.members ?? [];
+    const position = this.members.push(this) - 1;
     this.nodes = cluster.servers.map((server) => new ServiceNode(this, server));
     this.setup = {
       kind: prng.pick(Object.keys(KINDS) as Setup['kind'][]),
@@ -70,9 +86,10 @@ export class ServiceStage extends Stage {
       hasProbe: prng.chance(0.5),
       probeFailures: prng.pick([1, 2, 3]),
       isLarge: runner.seed % 4 !== 0,
+      isGroup: false,
       ...needs,
     };
-    this.lockName = this.setup.hasAddress ? lockOfAddress(ADDRESS) : 'app';
+    this.lockName = (this.setup.hasAddress ? lockOfAddress(ADDRESS) : 'app') + (position || '');
     runner.log?.(JSON.stringify(this.setup));
     const first = prng.pick(this.nodes);
     first.write();
@@ -80,6 +97,14 @@ export class ServiceStage extends Stage {
     this.#owner = this.connect().client;
     for (const node of this.nodes) void this.#limitTwoCopies(node);
     if (this.setup.hasProbe) void this.#compareStatusWithTruth();
+    if (primary !== null) for (const node of this.nodes) void this.#limitLoneDependent(node);
+    // The second dependent is a sibling of the first, or makes a chain.
+    for (let left = this.setup.isGroup ? prng.pick([1, 2]) : 0; left > 0; left--)
+      new ServiceStage(runner, { preferred: null }, prng.pick(this.members));
+  }
+
+  on({ name }: ServiceNode): ServiceNode {
+    return this.nodes.find((node) => node.name === name) as ServiceNode;
   }
 
   get holder(): ServiceNode | undefined {
@@ -92,14 +117,14 @@ export class ServiceStage extends Stage {
   }
 
   othersOf(holder: ServiceNode): ServiceNode[] {
-    return this.inAnyOrder().filter((node) => node !== holder);
+    return this.inAnyOrder().filter(({ name }) => name !== holder.name);
   }
 
   /** Cuts these nodes off from all others. Returns the function that heals them. */
   cutOff(nodes: readonly ServiceNode[]): () => void {
     const othersOf = (node: ServiceNode) => this.nodes.flatMap((other) => (other === node ? [] : other.name));
     const heals = nodes.map((node) => this.cluster.network.partition([node.name], othersOf(node)));
-    const cut = [...nodes];
+    const cut = nodes.map(({ name }) => name);
     this.#cuts.add(cut);
     return () => {
       this.#cuts.delete(cut);
@@ -108,7 +133,7 @@ export class ServiceStage extends Stage {
   }
 
   areConnected(one: ServiceNode, other: ServiceNode): boolean {
-    return ![...this.#cuts].some((cut) => cut.includes(one) || cut.includes(other));
+    return ![...this.#cuts].some((cut) => cut.includes(one.name) || cut.includes(other.name));
   }
 
   async #limitTwoCopies(node: ServiceNode): Promise<void> {
@@ -118,6 +143,14 @@ export class ServiceStage extends Stage {
       if (!node.isWithoutLock || !node.runsService || !this.nodes.some(isBeside)) aloneAtMs = this.now;
       if (this.now - aloneAtMs > TWO_COPIES_MS_MAX)
         this.runner.fail(`the rescue on ${node.name} continues beside another copy`);
+    }
+  }
+
+  async #limitLoneDependent(node: ServiceNode): Promise<void> {
+    for (let togetherAtMs = this.now; ; await this.pause(STATUS_POLL_MS)) {
+      if (!node.runsService || !node.lacksPrimary || node.state === 'stopped') togetherAtMs = this.now;
+      if (this.now - togetherAtMs > LONE_DEPENDENT_MS_MAX)
+        this.runner.fail(`${this.lockName} continues on ${node.name} without its primary`);
     }
   }
 
@@ -157,16 +190,25 @@ export class ServiceStage extends Stage {
     }
   }
 
-  /** Ends every fault, and waits until one node runs the service and the others stand by. */
+  /** Ends every fault, and waits until one node runs the service, or its whole group, and the others stand by. */
   async settle(): Promise<ServiceNode> {
-    const { preferred } = this.setup;
+    const { members } = this;
     for (const node of this.nodes) {
-      node.repair();
+      for (const unit of node.units) unit.repair();
       node.boot();
     }
-    await this.require('a stop can be ended', RETURN_MS_MAX, this.#endStop());
+    for (const member of members) await this.require('a stop can be ended', RETURN_MS_MAX, member.#endStop());
+    const isTogether = (): boolean =>
+      members.every(({ holder }) => holder !== undefined && holder.name === this.holder?.name);
+    do for (const member of members) await member.#settleAlone();
+    while (members.length > 1 && !isTogether());
+    return this.holder as ServiceNode;
+  }
+
+  async #settleAlone(): Promise<void> {
+    const { preferred } = this.setup;
     await this.require(
-      'the service runs again',
+      `${this.lockName} runs again`,
       RECOVERY_MS_MAX,
       this.until(() => this.holder?.serves === true),
     );
@@ -187,7 +229,6 @@ export class ServiceStage extends Stage {
     };
     await this.require('every node is back in its place', RETURN_MS_MAX, untilSteady());
     await this.retry(() => forgetCrashes(this.#owner, this.lockName));
-    return this.holder as ServiceNode;
   }
 
   /** The owner has repaired the preferred node, and moves the service only if `status` says that this is needed. */
@@ -233,13 +274,14 @@ export class ServiceStage extends Stage {
     const report = entries.find(({ key }) => key === reportKey(this.lockName));
     const recipes = {
       ...NO_RECIPES,
-      elections: [{ name: this.lockName, value: null }],
+      elections: this.members.map(({ lockName }) => ({ name: lockName, value: null })),
       lifeCycles,
       folders: report ? [{ name: this.lockName, savedMsAgo: 0, ...JSON.parse(report.value) }] : [],
     };
     const locks = (await client.locks.list()).map(lockFacts);
     const nodes = this.nodes.map(({ name }) => ({ id: name, address: name, isDown: false, units: [] }));
-    return serviceRows({ nodes, locks, recipes, formatSpan: String })[0] as ServiceRow;
+    const rows = serviceRows({ nodes, locks, recipes, formatSpan: String });
+    return rows.find(({ name }) => name === serviceOfLock(this.lockName).name) as ServiceRow;
   }
 
   /** Every write must be in the service's files, or else, if the episode may lose any, in files that `status` names. */

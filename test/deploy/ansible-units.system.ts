@@ -45,6 +45,8 @@ function schedule(...nodes: (Record<string, unknown> | null)[]) {
       host,
       candidates,
       ending: facts === null ? [UNIT] : [],
+      members: [],
+      is_new: false,
       is_planned: true,
       has_outdated: false,
       lines: [],
@@ -191,6 +193,49 @@ test('plan: names what a removal or a rename stops, and what two services share'
     t.regex([...problems, ...warnings].join('\n'), cases[at]![2], JSON.stringify(cases[at]));
 });
 
+test('plan: sets a primary up before its dependents, and refuses a missing one or a cycle', (t) => {
+  type Plan = { turns: { unit: string }[]; problems: string[] };
+  const db = { name: 'db', unit: 'postgresql.service' };
+  const byHand = {
+    ...HOLDER,
+    id: 'other',
+    template: 'vip',
+    name: '10.0.0.83',
+    job: 'mosquitto',
+    folder: null,
+    needs: [],
+  };
+  const plans = evaluate<Plan>('scripted_node.run_plan(*args)', [
+    [[], [{ name: 'a', with: 'b' }, { name: 'b', with: 'postgresql' }, db]],
+    [
+      [{ ...byHand, isEnabled: true, isDeclared: false, isOutdated: false }],
+      [{ name: 'a', with: 'mosquitto' }],
+    ],
+    [[], [{ name: 'a', with: 'postgres' }, db]],
+    [
+      [],
+      [
+        { name: 'a', with: 'b' },
+        { name: 'b', with: 'a' },
+        { name: 'c', with: 'a' },
+      ],
+    ],
+  ]);
+  t.deepEqual(
+    plans[0]!.turns.map(({ unit }) => /@(\w+)/.exec(unit)![1]),
+    ['db', 'b', 'a'],
+  );
+  t.deepEqual(
+    plans.map(({ problems }) => problems.join()),
+    [
+      '',
+      '',
+      'a: "with: postgres" names no service or address. Did you mean postgresql?',
+      '"with" makes a cycle of a and b, so none could start.',
+    ],
+  );
+});
+
 test('remove: says how to run a unit without bramble, unless another entry adopts it', (t) => {
   const unit = { id: UNIT, name: 'app', job: 'mqtt', needs: ['--unit'], folder: '/srv/a' };
   const declared = [{ ...unit, isDeclared: true, declaredFiles: [] }];
@@ -255,6 +300,15 @@ const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }
   'a standby of a stopped service waits for no proof': [
     { before: facts('standby', ['pi2', 'pi1'], STOPPED), restart: facts('deferring', [], STOPPED) },
     'apply restart',
+  ],
+  'a dependent changes in place, because it cannot run on a standby': [
+    { entry: { with: 'db' }, before: HOLDER },
+    'apply restart',
+  ],
+  'a dependent that fails with its new settings gets the old ones back on every node': [
+    { entry: { with: 'db' }, before: HOLDER, restart: facts('standby', []) },
+    'apply restart restore',
+    ['pi2'],
   ],
   'a holder without a standby changes in place': [{ before: facts('holding', ['pi1']) }, 'apply restart'],
   'a holder without a standby gets its settings back': [

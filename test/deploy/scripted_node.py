@@ -68,7 +68,7 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
     snapshot.restore = lambda _: steps.append("restore") or []
     node.run = lambda *command: steps.append(" ".join(command[-2:]))
     turn.run = lambda *command: steps.append("move" if "move" in command else command[1])
-    declaration = {"vip": [], "failover": [{"name": "app"}], "work": []}
+    declaration = {"vip": [], "failover": [{"name": "app", **scene.get("entry", {})}], "work": []}
     request = {"node": "pi1", "patience": 120, "force": scene.get("force", False), "turn": scene["turn"], "declaration": declaration}
     return {**turn.take_turn(request), "steps": " ".join(steps), "ran_out_of_patience": clock[0] >= 120}
 

@@ -1,10 +1,12 @@
-// One seed of each episode of the service simulation. fresh.soak.ts runs many more.
+// One seed of each episode of the service simulation. fresh.soak.ts runs many more, and groups.sim.ts those of groups.
 
 import test from 'ava';
 import { runServicesSeed } from '#sim/cli/run-seed.ts';
-import { EPISODE_NAMES } from '#sim/services/simulation.ts';
+import { EPISODE_NAMES, GROUP_EPISODE_NAMES } from '#sim/services/simulation.ts';
 
-for (const [seed, name] of EPISODE_NAMES.entries())
+const names = EPISODE_NAMES.filter((name) => !GROUP_EPISODE_NAMES.includes(name));
+
+for (const [seed, name] of [...names, 'group-move', 'group-move-refused', 'group-dead-board'].entries())
   test.serial(`a service keeps its promises in the episode ${name}`, async (t) => {
     t.like(await runServicesSeed(seed, { scenarios: [name] }), { failure: null, faults: { [name]: 1 } });
   });

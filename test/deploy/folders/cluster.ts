@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import type { Bed, TestNode } from '../../support/nodes/bed.ts';
 import { deployedCluster } from '../../support/nodes/deployed-cluster.ts';
+import type { Deployment } from '../../support/nodes/deployment.ts';
 import { offerPackages } from '../../support/nodes/repository.ts';
 import { eventually, Scope } from '../../support/processes.ts';
 import { Census } from './census.ts';
@@ -17,6 +18,7 @@ export const STEP_TIMEOUT_MS = 20 * 60_000;
 const suite = new Scope();
 export let bed: Bed;
 export let nodes: TestNode[];
+export let deployment: Deployment;
 export let census: Census;
 export let services: Service[];
 
@@ -115,7 +117,7 @@ type SetUp = (node: TestNode) => Promise<unknown>;
 
 async function startCluster(packages: readonly string[], setUp: SetUp): Promise<void> {
   const cluster = await deployedCluster(suite);
-  bed = cluster.bed;
+  ({ bed, deployment } = cluster);
   nodes = [...cluster.nodes];
   const prepare = async (node: TestNode): Promise<void> => {
     await offerPackages(bed, node, packages);

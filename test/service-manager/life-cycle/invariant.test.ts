@@ -17,7 +17,7 @@ test('a failed invariant is reported as a defect, and neither stops the service 
     run: forever,
     stop: () => t.fail('the program was stopped'),
   };
-  const options = { graceMs: null, stopTimeoutMs: null, folder: null, unit: null };
+  const options = { graceMs: null, stopTimeoutMs: null, folder: null, unit: null, dependents: null };
   const resource = new ProgramResource(site, program, options);
   const term = { lock: {}, end: () => t.fail('the term has ended') } as unknown as Term;
   await resource.start(term);

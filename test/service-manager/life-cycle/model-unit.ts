@@ -61,6 +61,7 @@ export function startUnit(
       graceMs: GRACE_MS,
       settingsId: '',
       rescueOrder: null,
+      links: null,
       program: new ModelProgram(client.clock, host, Object.keys(KINDS)[0] as keyof typeof KINDS, true),
       preferredNode: { name: 'pi1', isThisNode: node === 'pi1', afterMs: PREFER_AFTER_MS },
       folder: { store, intervalMs: 5_000, holderWaitMs: 60_000 },

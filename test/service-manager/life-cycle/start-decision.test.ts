@@ -4,6 +4,7 @@ import test from 'ava';
 import {
   decideRequest,
   decideStart,
+  findBetterNode,
   type GrantFacts,
   IMPEDIMENTS,
   type Impediment,
@@ -31,6 +32,8 @@ const GRANT_VALUES = {
   lacksFolder: BOTH,
   isComplete: BOTH,
   isUnfit: BOTH,
+  lacksPrimary: BOTH,
+  hasBetterStandby: BOTH,
   owesSave: BOTH,
 } as const;
 const GRANTS = combinations<GrantFacts>(GRANT_VALUES);
@@ -49,6 +52,9 @@ const GRANT_ROWS: readonly [Partial<GrantFacts>, string][] = [
   [{ isUnfit: true }, 'save-only unfit'],
   [{ isRescuingHere: true }, 'start rescued-here'],
   [{ stop: 'here' }, 'stay-stopped stopped-here'],
+  [{ lacksPrimary: true, owesSave: true }, 'save-only unfit'],
+  [{ lacksPrimary: true }, 'pass-on unfit'],
+  [{ hasBetterStandby: true, owesSave: false }, 'pass-on better-node'],
   [{}, 'start granted'],
 ];
 
@@ -66,18 +72,20 @@ test('each combination of facts after a grant has its decision and its reason', 
 });
 
 test('no fact that arrives later revokes the decision to pass the lock on', (t) => {
-  for (const early of GRANTS.filter((facts) => !facts.isComplete && decideStart(facts).type === 'pass-on')) {
+  // The facts about its group arrive last, so they are only among the later ones.
+  const isEarly = (facts: GrantFacts): boolean =>
+    !(facts.isComplete || facts.lacksPrimary || facts.hasBetterStandby);
+  const starts = GRANTS.filter((facts) => decideStart(facts).type !== 'pass-on');
+  for (const early of GRANTS.filter((facts) => isEarly(facts) && decideStart(facts).type === 'pass-on')) {
     // The last holder is examined only once the stop is known.
     const mayChange = (key: keyof GrantFacts): boolean =>
       early[key] === GRANT_VALUES[key][0] &&
       key !== 'isRescuingHere' &&
       !(key === 'stop' && early.lastHolder !== 'none');
     const keys = Object.keys(early) as (keyof GrantFacts)[];
-    const later = GRANTS.filter((facts) => keys.every((key) => facts[key] === early[key] || mayChange(key)));
-    t.true(
-      later.every((facts) => decideStart(facts).type === 'pass-on'),
-      JSON.stringify(early),
-    );
+    const isLater = (facts: GrantFacts): boolean =>
+      keys.every((key) => facts[key] === early[key] || mayChange(key));
+    t.is(starts.find(isLater), undefined, JSON.stringify(early));
   }
 });
 
@@ -105,10 +113,12 @@ function expectedRequest(facts: RequestFacts): [string, Kind?] {
   const unfit = owesSave ? 'try-save' : 'stay-out';
   if (first('no-first-files')) return [isFolderWaitOver ? 'give-up' : unfit, 'no-first-files'];
   const failedCheck = first('unhealthy', 'last-resort');
-  if (isWaitOver) return failedCheck ? ['give-up', failedCheck] : ['queue'];
+  const final = failedCheck ?? first('primary');
+  if (isWaitOver) return final ? ['give-up', final] : ['queue'];
   const certain = first('unhealthy', 'last-holder', 'disk', 'disconnected', 'backoff');
   if (certain) return [unfit, certain];
   const doubtful = first('last-resort', 'not-ready');
+  if (first('primary')) return [unfit, doubtful ?? 'primary'];
   return doubtful ? ['try-start', doubtful] : ['queue'];
 }
 
@@ -119,4 +129,16 @@ test('each combination of impediments decides whether a node requests the lock, 
     return type !== expectedType || impediment?.kind !== kind;
   });
   t.deepEqual(wrong.slice(0, 3), []);
+});
+
+test('a node is better for a group only if it lacks fewer dependents, and no other one', (t) => {
+  const better = (missing: string, ...others: string[]) =>
+    findBetterNode(
+      [...missing],
+      others.map((name) => ({ name, missing: [...name] })),
+    )?.name;
+  t.is(better('ab', 'ab', 'a', ''), '');
+  t.is(better('ab', 'b', 'a'), 'b');
+  t.is(better('ab', 'c', 'ab', 'abc'), undefined);
+  t.is(better('', ''), undefined);
 });

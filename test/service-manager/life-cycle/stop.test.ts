@@ -23,7 +23,7 @@ async function timeoutAfterSignal(options: Partial<ProgramOptions>, ownStopTimeo
     run: () => new Promise<never>(() => {}),
     stop: (request: StopRequest) => requests.push(request),
   };
-  const defaults = { graceMs: 5_000, stopTimeoutMs: null, folder: null, unit: null };
+  const defaults = { graceMs: 5_000, stopTimeoutMs: null, folder: null, unit: null, dependents: null };
   const resource = new ProgramResource({} as Site, program, { ...defaults, ...options });
   await resource.start({} as Term);
   const traits = { hasProgram: true, outlastsLoss: false };

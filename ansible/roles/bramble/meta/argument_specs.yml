@@ -82,6 +82,7 @@ argument_specs:
           probe_start_timeout: { type: str, description: The time after a start within which the probe must pass. }
           prefer: { type: str, description: The host name or IP address of the node to which the address returns. }
           prefer_after: { type: str, description: How long the preferred node must have been healthy. }
+          with: { type: str, description: "The name, address, unit or container of another entry, on whose node alone this one runs." }
           last_resort: { type: bool, description: Hold the address even if no node passes its check. }
           command: { type: str, description: A command that runs while the node holds the address. It is split as by systemd. }
           grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
@@ -121,6 +122,7 @@ argument_specs:
           probe_start_timeout: { type: str, description: The time after a start within which the probe must pass. }
           prefer: { type: str, description: The host name or IP address of the node to which the service returns. }
           prefer_after: { type: str, description: How long the preferred node must have been healthy. }
+          with: { type: str, description: "The name, address, unit or container of another entry, on whose node alone this one runs." }
           command: { type: str, description: A command that runs while the node holds the service. It is split as by systemd. }
           grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
           ttl: { type: str, description: How long a dead node blocks the service. }

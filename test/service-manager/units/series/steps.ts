@@ -31,6 +31,7 @@ export const SAMPLES: Readonly<Record<SettingName, readonly string[]>> = {
   'probe-start-timeout': ['2m'],
   prefer: ['pi1', 'pi2'],
   'prefer-after': ['10s'],
+  with: ['broker', '10.0.0.83'],
   ttl: ['6s', '45s', '1m'],
   grace: ['200ms', '200ms', '7s'],
   'stop-signal': ['INT'],

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from difflib import get_close_matches
-from typing import Any
+from typing import Any, TypedDict
 
 from model import LISTS, Json, Template, Unit, unit_id
 
@@ -35,6 +35,54 @@ class Entry:
         return unit_id(self.template, self.name)
 
 
+class Member(TypedDict):
+    """A service as a possible member of a group."""
+
+    # Its own name comes first, and then that of its unit or container.
+    names: list[str]
+    # The entry's field "with", or "".
+    primary: str
+
+
+def spell(name: str) -> str:
+    """The one spelling of a service's name, address or unit."""
+    return re.sub(r"^vip-(?=[\d.]+$)|\.service$", "", name)
+
+
+def describe_entry(entry: Entry) -> Member:
+    names = [entry.name, entry.text("unit"), entry.text("container")]
+    return {"names": [spell(name) for name in names if name], "primary": spell(entry.text("with"))}
+
+
+def describe_unit(unit: Unit) -> Member:
+    """For a service that the owner has set up by hand."""
+    return {"names": [spell(name) for name in (unit["name"], unit["job"]) if name], "primary": ""}
+
+
+def find_chain(member: Member, members: list[Member]) -> list[Member]:
+    """From `member` up to the root of its group. The last one still has a primary if that is missing, or closes a cycle."""
+    chain = [member]
+    while name := chain[-1]["primary"]:
+        matches = [each for each in members if name == each["names"][0]] or [each for each in members if name in each["names"]]
+        if not matches or matches[0] in chain:
+            break
+        chain.append(matches[0])
+    return chain
+
+
+def find_broken_groups(members: list[Member]) -> list[str]:
+    known = sorted({name for member in members for name in member["names"]})
+    problems = set()
+    for member in members:
+        name, primary = member["names"][0], member["primary"]
+        if primary and primary not in known:
+            hint = "".join(f" Did you mean {match}?" for match in get_close_matches(primary, known, 1))
+            problems.add(f'{name}: "with: {primary}" names no service or address.{hint}')
+        elif (chain := find_chain(member, members))[-1]["primary"] in member["names"]:
+            problems.add(f'"with" makes a cycle of {" and ".join(sorted({each["names"][0] for each in chain}))}, so none could start.')
+    return sorted(problems)
+
+
 def with_exact_numbers(value: Any) -> Any:
     """JavaScript rounds an integer of more than 15 digits, so the program gets each as a string."""
     if isinstance(value, dict):
@@ -49,8 +97,10 @@ def list_entries(declaration: Json) -> list[Entry]:
 
 
 def read_entries(declaration: Json) -> dict[str, Entry]:
-    """By unit. Of two entries for one address, the last counts."""
-    return {entry.id: entry for entry in list_entries(declaration)}
+    """By unit, each after its primary. Of two entries for one address, the last counts."""
+    entries = {entry.id: entry for entry in list_entries(declaration)}.values()
+    members = [describe_entry(entry) for entry in entries if entry.template != "work"]
+    return {entry.id: entry for entry in sorted(entries, key=lambda entry: len(find_chain(describe_entry(entry), members)))}
 
 
 def declare(host: str, entries: list[Entry]) -> Json:

@@ -9,7 +9,7 @@ import node
 import snapshot
 from claims import find_duplicates, is_adopted_again, warn_of_rename
 from guard import SlowStarts, describe_unsaved, is_due
-from inventory import Entry, find_leaving, find_mistakes, read_entries
+from inventory import Entry, describe_entry, describe_unit, find_leaving, find_mistakes, read_entries
 from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, is_stopped, run
 from schedule import Candidate, Survey
 
@@ -75,6 +75,8 @@ def survey(request: Json) -> Json:
         "host": host,
         "candidates": [],
         "ending": [],
+        "members": [describe_entry(entry) for entry in entries.values() if entry.template != "work"],
+        "is_new": request.get("is_new", False),
         "has_removals": False,
         "has_outdated": False,
         "is_planned": False,
@@ -111,6 +113,7 @@ def survey(request: Json) -> Json:
     undeclared = [unit for name, unit in units.items() if unit["isEnabled"] and name not in entries and unit not in leaving]
     conflicts, duplicates = find_duplicates(list(entries.values()), undeclared, [name for name in entries if name not in units])
     found["warnings"] += duplicates
+    found["members"] += [describe_unit(unit) for unit in undeclared if unit["template"] != "work"]
     found["problems"] = conflicts + describe_unsaved(leaving + outdated + [units[name] for name in due if name in units])
     found["problems"] += [
         f"{former['name']} is stopped, and would start under its new name. First run: bramble failover start {former['name']}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
+from inventory import Member, find_broken_groups
 from model import Json, Plan
 
 
@@ -36,6 +37,10 @@ class Survey(TypedDict):
     candidates: list[Candidate]
     # The units that this node removes while their services run, except those that are only renamed.
     ending: list[str]
+    # Its addresses and services after the play.
+    members: list[Member]
+    # Whether bramble is new on this node, as in a recovery.
+    is_new: bool
     has_removals: bool
     # Whether a unit restarts although its entry has not changed.
     has_outdated: bool
@@ -125,6 +130,9 @@ def schedule(request: Json) -> Json:
     problems = by_hosts([(survey["host"], line) for survey in surveys for line in survey["problems"]])
     ending = sorted({unit for survey in surveys for unit in survey["ending"]})
     is_complete = all(survey["is_planned"] for survey in surveys)
+    broken = find_broken_groups([member for survey in surveys for member in survey["members"]]) if is_complete else []
+    # A new node may lack a primary that was set up by hand, and nothing must hold up a recovery.
+    (warnings if any(survey["is_new"] for survey in surveys) else problems).extend(broken)
     services: dict[str, list[Candidate]] = {}
     for survey in surveys:
         for candidate in survey["candidates"]:

@@ -130,9 +130,13 @@ class NodeTurn:
         turn, is_last = self.turn, not self.turn["later"]
         was_holder = before is not None and is_holder(before, self.member)
         was_fit = turn["must_run"] and before is not None and can_take_over(before, self.member)
+        # A dependent runs only on its primary's node, so it restarts there, and is proven once every node has it.
+        is_dependent = bool(self.entry.text("with"))
+        if is_dependent:
+            self.needs_proof, was_holder = self.needs_proof and is_last, False
         if before and (is_stopped(before) or is_rescued(before)):
             self.needs_proof = was_holder = False
-        if before and self.needs_proof and (was_holder or is_last) and not turn["is_first"] and not self.is_forced:
+        if before and self.needs_proof and (was_holder or is_last) and not (turn["is_first"] or self.is_forced or is_dependent):
             has_successor = bool(set(nodes_of(before["row"])) - {self.member, *turn["later"]})
             if has_successor and (problem := self.hand_over(before)):
                 return problem

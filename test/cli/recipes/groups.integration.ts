@@ -1,0 +1,75 @@
+// `elect --with` with real processes and sockets. sim/services has the faults, and test/deploy/groups.system-soak.ts the units.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { eventually, startServer, temporaryFolder } from '../../support/processes.ts';
+
+// Only Linux has the abstract sockets through which the members find each other.
+const linuxTest = process.platform === 'linux' ? test : test.skip;
+
+linuxTest('a dependent starts after its primary’s probe, stops before it, and follows it', async (t) => {
+  const server = await startServer(t);
+  const journal = join(temporaryFolder(t), 'journal');
+  writeFileSync(journal, '');
+  const read = (): string[] => readFileSync(journal, 'utf8').split('\n').filter(Boolean);
+  const start = (name: string, node: string, ...flags: string[]) => {
+    // The dependent takes longer to stop, so only a primary that waits for it comes second.
+    const script = `trap 'sleep ${name === 'web' ? 0.5 : 0}; echo ${name} stops >>${journal}; exit' TERM; echo ${name} on ${node} >>${journal}; sleep 600 & wait`;
+    const times = ['--ttl', '30s', '--grace', '10s'];
+    return server.start(['elect', name, '--client-name', node, ...times, ...flags, '--', 'sh', '-c', script]);
+  };
+  const expect = (...lines: string[]) =>
+    eventually(() => read().join() === lines.join(), `the journal has ${lines.join(', ')}`).then(() =>
+      writeFileSync(journal, ''),
+    );
+
+  const webs = ['a', 'b'].map((node) => start('web', node, '--with', 'db'));
+  await eventually(
+    () => webs.every(({ stderr }) => stderr.includes('it waits for db')),
+    'both dependents wait',
+  );
+  const probe = [
+    '--probe',
+    `grep -q 'db on' ${journal} && echo passes >>${journal}`,
+    '--probe-interval',
+    '1h',
+  ];
+  const first = start('db', 'a', ...probe);
+  await expect('db on a', 'passes', 'web on a');
+  const second = start('db', 'b', ...probe);
+  await eventually(async () => {
+    const { services = [] } = JSON.parse(String((await server.run(['status', '--json'])).stdout));
+    return (
+      services.length === 2 && services.every(({ standbys }: { standbys: string[] }) => standbys.length === 1)
+    );
+  }, 'both services have a standby');
+
+  first.kill('SIGTERM');
+  await expect('web stops', 'db stops', 'db on b', 'passes', 'web on b');
+  second.kill('SIGKILL');
+  await eventually(() => read().includes('web stops'), 'the dependent stops when its primary dies');
+  t.pass();
+});
+
+linuxTest(
+  '--with refuses the service itself, a list and --prefer, and --wait names the primary',
+  async (t) => {
+    const server = await startServer(t);
+    const cases = [
+      [['--with', 'web'], 2, /must name another service/],
+      [['--with', 'db,cache'], 2, /must name one service/],
+      [['--with', 'db', '--prefer', 'a'], 2, /Give --prefer to db instead/],
+      [
+        ['--with', ' db ', '--wait', '1s'],
+        1,
+        /Cannot acquire lock "web": it waits for db to run on this node/,
+      ],
+    ] as const;
+    for (const [flags, code, message] of cases) {
+      const result = await server.run(['elect', 'web', ...flags, '--', 'true']);
+      t.regex(String(result.stderr), message);
+      t.is(result.code, code);
+    }
+  },
+);
