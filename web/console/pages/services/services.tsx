@@ -33,7 +33,20 @@ const KINDS = {
 
 const COLUMNS: Column<ServiceRow>[] = [
   { title: 'State', kind: 'medium', cell: ({ level, state }) => <State tone={TONES[level]}>{state}</State> },
-  { title: 'Name', kind: 'fifth', cell: (row) => <strong class="literal">{titleOf(row)}</strong> },
+  {
+    title: 'Name',
+    kind: 'fifth',
+    cell: (row) => (
+      <strong class="literal">
+        {row.with !== undefined && (
+          <span aria-hidden="true" class="soft">
+            ↳{' '}
+          </span>
+        )}
+        {titleOf(row)}
+      </strong>
+    ),
+  },
   { title: 'Kind', kind: 'medium', cell: ({ kind }) => KINDS[kind] },
   { title: 'On', kind: 'fifth', cell: ({ on }) => <span class="literal">{listed(on) || '–'}</span> },
   {
