@@ -19,9 +19,9 @@
 
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 import type { OtherServer } from '../core/base/other-cluster.ts';
+import type { BackupFacts, ClusterBackups } from '../problems/backups.ts';
 import type { AgentFacts, Facts, ServerFacts } from '../problems/facts.ts';
 import type { Problem } from '../problems/find.ts';
-import type { BackupFacts, ClusterBackups } from '../service-manager/status/backups.ts';
 import type { FailedWorker, Unit } from '../service-manager/status/facts.ts';
 
 export type { FaultKind };

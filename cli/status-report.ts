@@ -7,8 +7,6 @@ import { backupOfNode, describeBackup } from '../host/installation/backups.ts';
 import { exportsOfRunningLab } from '../host/installation/running-labs.ts';
 import { describeDatagramSize, pathSizes } from '../host/io/path-sizes.ts';
 import { columns } from '../host/io/record-text.ts';
-import { slowness } from '../host/io/slowness.ts';
-import { type TableUsage, tableUsage } from '../host/io/tables.ts';
 import { describeAvailableRaise } from '../host/io/versions.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { compactDuration } from '../host/parsing/durations.ts';
@@ -21,9 +19,11 @@ import {
 } from '../node-manager/diagnosis/examine.ts';
 import { remedyForStray } from '../node-manager/diagnosis/stray-servers.ts';
 import { ownAilments } from '../problems/ailments.ts';
+import { describeClusterBackups } from '../problems/backups.ts';
 import { diskFacts } from '../problems/disk-facts.ts';
 import { fullness } from '../problems/rules/cluster.ts';
-import { describeClusterBackups } from '../service-manager/status/backups.ts';
+import { slowness } from '../problems/slowness.ts';
+import { type TableUsage, tableUsage } from '../problems/table-usage.ts';
 import { describeMissing, serviceLines } from '../service-manager/status/summary.ts';
 import { headline, problemLines, problemsJson } from './problem-lines.ts';
 

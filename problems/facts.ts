@@ -1,9 +1,9 @@
 /** All that the problems derive from. Agents exchange these types as JSON. An absent field is unknown, and no problem. */
 
 import type { OtherServer } from '../core/base/other-cluster.ts';
-import type { ClusterBackups } from '../service-manager/status/backups.ts';
 import type { Advice, Unit } from '../service-manager/status/facts.ts';
 import type { Verdict } from '../service-manager/status/verdicts.ts';
+import type { ClusterBackups } from './backups.ts';
 import type { Code } from './table.ts';
 
 /** What a server measures of the datagrams from one peer. */

@@ -4,10 +4,10 @@
  */
 
 import type { OtherServer, ServerStatus } from '../core/index.ts';
-import { tableUsage } from '../host/io/tables.ts';
 import { diskFacts } from './disk-facts.ts';
 import type { LinkFacts, ServerFacts, TableFacts } from './facts.ts';
 import { LIMITS } from './limits.ts';
+import { tableUsage } from './table-usage.ts';
 
 export type ReadMetric = (name: string) => number | null | undefined;
 

@@ -2,12 +2,12 @@
 
 import { escapeControls } from '../core/base/printable.ts';
 import type { ClusterStatus } from '../core/index.ts';
-import { adviseTtl, describeSlowness, slowness } from '../host/io/slowness.ts';
 import type { ServiceRow } from '../service-manager/status/row.ts';
 import type { Facts, NodeFacts, ServiceFacts } from './facts.ts';
 import { findProblems } from './find.ts';
 import { agentOf, serverOf } from './rules/finding.ts';
 import { metricsOf, serverFacts } from './server-facts.ts';
+import { adviseTtl, describeSlowness, slowness } from './slowness.ts';
 
 /** An agent's response to `GET /api/status?facts=1`. */
 interface AgentView extends Pick<Facts, 'backups' | 'otherServers'> {

@@ -3,7 +3,7 @@
  * is unresponsive or unknown is described from the other servers' status. No IO.
  */
 
-import { clusterBackups, type MemberBackups } from '../../service-manager/status/backups.ts';
+import { clusterBackups, type MemberBackups } from '../../problems/backups.ts';
 import type {
   ClusterView,
   FaultView,

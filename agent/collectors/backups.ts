@@ -8,12 +8,7 @@ import { join } from 'node:path';
 import { removeFile, replaceFile } from '../../core/node/durable-files.ts';
 import { fileAgeMs, readFailure, TIMER } from '../../host/installation/backups.ts';
 import type { NodeConfig } from '../../host/installation/node-config.ts';
-import {
-  type BackupFacts,
-  type Made,
-  type MemberBackups,
-  newestCopy,
-} from '../../service-manager/status/backups.ts';
+import { type BackupFacts, type Made, type MemberBackups, newestCopy } from '../../problems/backups.ts';
 
 /** Reported ages vary with the polls' timing. Only a later copy than this is a new one, and worth a disk write. */
 const SAME_COPY_MS = 60_000;

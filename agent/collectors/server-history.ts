@@ -1,9 +1,10 @@
 /** Remembers the last minutes of the local server, for the facts that one status cannot give. No IO. */
 
 import type { ServerStatus } from 'bramble';
-import { REQUEST_TIMEOUT_MS, STALL_LIMIT_MS } from '../../core/base/timeouts.ts';
+import { REQUEST_TIMEOUT_MS } from '../../core/base/timeouts.ts';
 import type { AgentFacts, ServerFacts } from '../../problems/facts.ts';
 import { LIMITS } from '../../problems/limits.ts';
+import { isDiskBusy } from '../../problems/rules/nodes.ts';
 import { serverFacts } from '../../problems/server-facts.ts';
 import { Counter, Gauge } from './counter.ts';
 import { BURST_MS, LinkHistory, PARTITIONED_MS } from './link-history.ts';
@@ -61,7 +62,7 @@ export class ServerHistory {
     }
     this.#lagsMs.observe(metrics.get('loop_lag_ms') ?? 0, nowMs);
     const stalledMs = metrics.get('disk_stalled_ms') ?? 0;
-    if (stalledMs > STALL_LIMIT_MS) this.#stallsMs.observe(stalledMs, nowMs);
+    if (isDiskBusy({ diskStalledMs: stalledMs })) this.#stallsMs.observe(stalledMs, nowMs);
     for (const { id } of status.members) {
       if (id === status.node) continue;
       if (!this.#links.has(id)) this.#links.set(id, new LinkHistory(id));
@@ -78,7 +79,7 @@ export class ServerHistory {
     const facts = serverFacts(status, (name) => metrics.get(name));
     const { links, diskStalledMs = 0 } = facts;
     // A disk stays stalled if one long operation follows another.
-    const longestMs = diskStalledMs > STALL_LIMIT_MS ? Math.max(...this.#stallsMs.values(nowMs - 30_000)) : 0;
+    const longestMs = isDiskBusy(facts) ? Math.max(...this.#stallsMs.values(nowMs - 30_000)) : 0;
     return {
       ...facts,
       upMs: Math.round(nowMs - this.#upSinceMs),

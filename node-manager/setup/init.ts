@@ -12,7 +12,7 @@ import { lockInstallation, requireRoot, startUnits } from '../../host/installati
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
-import { describeOtherServers } from '../../service-manager/status/other-servers.ts';
+import { describeOtherServers } from '../../problems/other-servers.ts';
 import { enableBackups } from '../backup/automatic.ts';
 import { connectTo, isVoting, readStatus, reportNode } from './cluster.ts';
 import { readExistingServer } from './existing.ts';

@@ -1,8 +1,8 @@
 /** The rules for what clients notice, whatever the cause. */
 
-import { describeOtherServers } from '../../service-manager/status/other-servers.ts';
 import type { Facts, NodeFacts, TableFacts } from '../facts.ts';
 import { LIMITS } from '../limits.ts';
+import { describeOtherServers } from '../other-servers.ts';
 import {
   agentOf,
   causeAt,

@@ -11,7 +11,7 @@ import {
   TTL_MIN_MS,
 } from '../../core/base/limits.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
-import { slowness } from '../../host/io/slowness.ts';
+import { slowness } from '../../problems/slowness.ts';
 import { stallRepeatedly } from './leader-changes.ts';
 import type { Stage } from './stage.ts';
 

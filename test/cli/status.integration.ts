@@ -1,6 +1,6 @@
 import test from 'ava';
 import { connect } from '#core/index.ts';
-import type { TableUsage } from '#host/io/tables.ts';
+import type { TableUsage } from '../../problems/table-usage.ts';
 import { connectTo, eventually, freePort, startServer } from '../support/processes.ts';
 
 test('bramble status: shows the usage and limit of every table, as text and as JSON', async (t) => {

@@ -1,5 +1,6 @@
 // For each row of the table, a made-up cluster of three nodes that has that problem.
 
+import type { ClusterBackups } from '../../problems/backups.ts';
 import type {
   AgentFacts,
   Facts,
@@ -9,7 +10,6 @@ import type {
   ServiceFacts,
 } from '../../problems/facts.ts';
 import type { Code } from '../../problems/table.ts';
-import type { ClusterBackups } from '../../service-manager/status/backups.ts';
 import type { Unit } from '../../service-manager/status/facts.ts';
 
 export interface Incident {

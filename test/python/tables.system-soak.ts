@@ -1,7 +1,7 @@
 // A table that grew with each write would refuse a busy Python client after some minutes.
 
 import test from 'ava';
-import { tableUsage } from '#host/io/tables.ts';
+import { tableUsage } from '../../problems/table-usage.ts';
 import { Cluster } from '../support/cluster.ts';
 import { isSearch } from '../support/scale.ts';
 import { startWriters, THREADS } from './writers.ts';

@@ -1,9 +1,9 @@
 // A sample of the liveness simulation, and what operators do on a slow cluster. fresh.soak.ts runs more seeds.
 
 import test from 'ava';
-import { slowness } from '#host/io/slowness.ts';
 import { runLivenessSeed } from '#sim/cli/run-seed.ts';
 import { SCRIPT_NAMES } from '#sim/liveness/simulation.ts';
+import { slowness } from '../../problems/slowness.ts';
 import { inCluster, type Scene } from '../support/simulated.ts';
 
 test.serial('liveness simulation: each script finds no violation', async (t) => {

@@ -2,12 +2,12 @@
 
 import test from 'ava';
 import { renewalMs } from '#core/base/failover-time.ts';
-import { slowness } from '#host/io/slowness.ts';
 import { settle } from '#sim/cli/run-seed.ts';
 import { meetsGoal, ROWS } from '#sim/failovers/rows.ts';
 import { simulateRow } from '#sim/failovers/simulated.ts';
 import { HEALTHY } from '#sim/world/network.ts';
 import type { ServerProcess } from '#sim/world/server-process.ts';
+import { slowness } from '../../problems/slowness.ts';
 import { type Cluster, inCluster, simulated, startNode } from '../support/simulated.ts';
 
 function moveAway({ network, servers }: Cluster, far: { host: string }, roundTripMs: number): void {

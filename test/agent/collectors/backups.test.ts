@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { NodeConfig } from '#host/installation/node-config.ts';
 import { compactDuration } from '#host/parsing/durations.ts';
-import { clusterBackups, describeClusterBackups } from '#service-manager/status/backups.ts';
 import { Backups } from '../../../agent/collectors/backups.ts';
+import { clusterBackups, describeClusterBackups } from '../../../problems/backups.ts';
 import { findProblems } from '../../../problems/find.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 

@@ -3,7 +3,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView, NodeVitals } from '../../../../agent/api.ts';
 import type { NodesView } from '../../../../agent/console-api.ts';
-import { describeClusterBackups } from '../../../../service-manager/status/backups.ts';
+import { describeClusterBackups } from '../../../../problems/backups.ts';
 import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
 import { LogAligner } from '../../panels/log-range.ts';
 import { isStopped, serverState } from '../../panels/server-state.ts';

@@ -2,9 +2,9 @@ import test from 'ava';
 import { tableRows } from '#cli/status-report.ts';
 import type { Client, ServerStatus } from '#core/index.ts';
 import { Machine } from '#core/state-machine/machine.ts';
-import { tableUsage } from '#host/io/tables.ts';
 import { warning } from '#node-manager/doctor/finding.ts';
 import { heaviestPrefix, withCulprit } from '#node-manager/doctor/tables.ts';
+import { tableUsage } from '../../problems/table-usage.ts';
 
 function server(numbers: Record<string, number> | null) {
   const metrics = Object.entries(numbers ?? {}).map(([name, value]) => ({ name, value }));

@@ -1,6 +1,6 @@
 /** Computes the usage of each size-limited table from the servers' metrics, for `status` and `doctor`. */
 
-import type { ClusterStatus } from '../../core/index.ts';
+import type { ClusterStatus } from '../core/index.ts';
 
 export interface TableUsage {
   readonly table: string;

@@ -1,8 +1,8 @@
 /** Explains the servers of another cluster, in the same words for `status`, `doctor`, `join` and the console. */
 
-import type { OtherServer } from '../../core/base/other-cluster.ts';
-import { SET_DATA_ASIDE } from '../../host/installation/advice.ts';
-import type { Advice } from './facts.ts';
+import type { OtherServer } from '../core/base/other-cluster.ts';
+import { SET_DATA_ASIDE } from '../host/installation/advice.ts';
+import type { Advice } from '../service-manager/status/facts.ts';
 
 const TWO_CLUSTERS = 'Clients may reach either, so a lock can have two holders and a job can run twice';
 // The tokens show which cluster was restored, but not that the owner meant it to replace the other.

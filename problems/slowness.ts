@@ -1,8 +1,8 @@
 /** Reports a cluster that is too slow for the default TTL, and the TTL that a lock needs to survive its failovers. */
 
-import { LOSS_NOTICEABLE, linkTimeoutMs, safeTtlMs } from '../../core/base/failover-time.ts';
-import { ELECTION_TIMEOUT_CEILING_MS, TTL_DEFAULT_MS } from '../../core/base/limits.ts';
-import type { ClusterStatus } from '../../core/index.ts';
+import { LOSS_NOTICEABLE, linkTimeoutMs, safeTtlMs } from '../core/base/failover-time.ts';
+import { ELECTION_TIMEOUT_CEILING_MS, TTL_DEFAULT_MS } from '../core/base/limits.ts';
+import type { ClusterStatus } from '../core/index.ts';
 
 export interface Slowness {
   /** The worst values that any server reports. */
