@@ -84,6 +84,21 @@ async function findObstacle({ vip }: Declaration, address: string): Promise<stri
   }
 }
 
+/** An address may be declared before its program is installed, so that is no refusal. Says what is missing, or null. */
+async function findMissingProgram({ vip }: Declaration, address: string): Promise<string | null> {
+  const { splitCommandLine } = await import('../../host/installation/environment-file.ts');
+  const { textOf } = await import('../../service-manager/units/entry.ts');
+  const { requireProgram } = await import('../../service-manager/units/inspection.ts');
+  const entry = vip.find((each) => textOf(each.address) === address);
+  try {
+    const [program] = splitCommandLine(textOf(entry?.command));
+    if (program !== undefined) requireProgram(program, address);
+    return null;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
 const PLAN_UNITS: Command = {
   words: ['plan-units'],
   family: 'local',
@@ -99,6 +114,7 @@ const PLAN_UNITS: Command = {
     // The changed values may be passwords, and Ansible may log this output.
     const plans = (await applyDeclaration(context, declaration)).map(async ({ changes, ...plan }) => ({
       ...plan,
+      missing: plan.template === 'vip' ? await findMissingProgram(declaration, plan.name) : null,
       obstacle: plan.lacksFolder
         ? 'The service has a save, but the entry has no "folder".'
         : plan.template === 'vip'

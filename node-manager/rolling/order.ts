@@ -9,7 +9,7 @@
 import type { ServiceRow } from '../../service-manager/status/row.ts';
 import type { StopVerdict } from './may-stop.ts';
 
-/** A service, by the name that `bramble move` takes. */
+/** A service or a group of them, by the name that `bramble move` takes. */
 export interface Placement {
   readonly name: string;
   readonly holder: string;
@@ -22,10 +22,21 @@ export interface PlannedMove {
   readonly to: string;
 }
 
-export function placementsOf(rows: readonly ServiceRow[]): Placement[] {
-  return rows.flatMap(({ kind, name, on: [holder], standbys }) =>
-    (kind === 'address' || kind === 'election') && holder !== undefined ? { name, holder, standbys } : [],
-  );
+type Row = Pick<ServiceRow, 'kind' | 'name' | 'on' | 'standbys'> & { readonly with?: string };
+
+/** A group moves as one, by its first service, and to a node that is ready for all its members if there is any. */
+export function placementsOf(rows: readonly Row[]): Placement[] {
+  const services = rows.filter(({ kind }) => kind === 'address' || kind === 'election');
+  // Each service names at most one other, so no cycle can be reached from one that names none.
+  const dependentsOf = ({ name }: Row): Row[] =>
+    services.filter((row) => row.with === name).flatMap((row) => [row, ...dependentsOf(row)]);
+  return services.flatMap((row) => {
+    const [holder] = row.on;
+    if (holder === undefined || row.with !== undefined) return [];
+    const dependents = dependentsOf(row);
+    const ready = row.standbys.filter((node) => dependents.every(({ standbys }) => standbys.includes(node)));
+    return { name: row.name, holder, standbys: ready.length > 0 ? ready : row.standbys };
+  });
 }
 
 const finishedStandby = ({ standbys }: Placement, pending: readonly string[]): string | undefined =>

@@ -474,7 +474,7 @@ test('a new node sets up the entries that it can, and lists the others, whereas 
     must_stop: false,
     turns: [UNIT],
     changed: ['app'],
-    missing: ['Warning: pi1: Cannot set up lost'],
+    missing: ['Warning: pi1: Cannot set up lost', 'Warning: pi1: app lacks its program'],
   });
   t.like(old, { must_stop: true, problems: ['Cannot set up lost'] });
 });

@@ -74,14 +74,15 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
 
 
 def run_new_node(names: list[str], missing: str, is_new: bool) -> dict[str, Any]:
-    """Surveys and finishes a node with these entries of bramble_services, of which the program refuses `missing`."""
+    """Surveys and finishes a node with these entries of bramble_services, of which the program refuses `missing` and warns of the rest."""
 
     def call_program(command: str, *_: str, request: Any = None) -> tuple[Any, list[str]]:
         declared = [entry["name"] for entry in request["failover"]] if request else []
         if missing in declared:
             raise Refusal(f"Cannot set up {missing}")
         plan = {"needsRestart": True, "isChanged": True, "files": None, "obstacle": None, "lines": [], "warnings": []}
-        return [{"unit": name if command == "apply-units" else unit_id("failover", name), **plan} for name in declared], []
+        units = {name: name if command == "apply-units" else unit_id("failover", name) for name in declared}
+        return [{"unit": unit, "missing": f"{name} lacks its program", **plan} for name, unit in units.items()], []
 
     node.call_program = call_program
     snapshot.find_unadopted = snapshot.discard_all = lambda *_: None

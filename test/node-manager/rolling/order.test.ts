@@ -87,3 +87,13 @@ test('placementsOf: takes the addresses and elections that have a holder', (t) =
   ];
   t.deepEqual(placementsOf(rows), [{ name: '10.0.0.5', holder: 'pi1', standbys: ['pi3'] }]);
 });
+
+test('placementsOf: a group counts once, with the standbys that are ready for all its members', (t) => {
+  const row = (name: string, standbys: string[], primary?: string) =>
+    ({ kind: 'election', name, on: ['pi1'], standbys, ...(primary && { with: primary }) }) as const;
+  const broker = row('broker', ['pi2', 'pi3']);
+  const chain = [broker, row('bridge', ['pi2', 'pi3'], 'broker'), row('web', ['pi3'], 'bridge')];
+  t.deepEqual(placementsOf(chain), [{ name: 'broker', holder: 'pi1', standbys: ['pi3'] }]);
+  t.like(placementsOf([broker, row('web', [], 'broker')]), [{ standbys: ['pi2', 'pi3'] }]);
+  t.deepEqual(placementsOf([row('a', [], 'b'), row('b', [], 'a')]), []);
+});

@@ -61,7 +61,11 @@ class Unit(OptionalUnitFacts):
     failedStarts: int
 
 
-class Plan(TypedDict):
+class OptionalPlanFacts(TypedDict, total=False):
+    missing: str | None
+
+
+class Plan(OptionalPlanFacts):
     unit: str
     needsRestart: bool
     files: Literal["first", "none", "own", "save", "other-lock", "unknown"] | None

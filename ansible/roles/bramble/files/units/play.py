@@ -161,6 +161,8 @@ def finish(request: Json) -> Json:
 
     if not failed and request.get("is_new"):
         refusals = node.sort_out(list(entries.values()), apply)
+        plans = node.plan(host, [entry for name, entry in entries.items() if name not in refusals])
+        refusals |= {name: missing for name, plan in plans.items() if (missing := plan.get("missing"))}
     elif not failed:
         apply(list(entries.values()))
     elif host in failed.get("undo_on", []):
