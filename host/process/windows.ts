@@ -8,6 +8,7 @@ import { type CommandError, wrongUsage } from './exit.ts';
 const UNIX_ONLY_FAMILIES: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
 /** These need directory fsync, and a file's mode and owner. */
 const UNIX_ONLY_COMMANDS: readonly string[] = [
+  'auto-backup run',
   'folder init',
   'folder history',
   'folder export',

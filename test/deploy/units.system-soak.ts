@@ -46,9 +46,9 @@ test('bramble-vip@.service: systemd rates its exposure at 3.0 or less', (t) => {
 });
 
 test('needrestart: restarts none of the units that run the program for long, and all other services', (t) => {
-  const brief = ['bramble-members.service', 'bramble-members.path'];
+  const brief = ['bramble-members.service', 'bramble-members.path', 'bramble-backup.timer'];
   const own = readdirSync(UNITS).filter((name) => name.startsWith('bramble') && !brief.includes(name));
-  const units = [...own.map((name) => name.replace('@', '@10.0.0.53')), 'bramble-backup.service'];
+  const units = own.map((name) => name.replace('@', '@10.0.0.53'));
   // This is how needrestart reads the file and decides.
   const script = `my %nrconf = (override_rc => {}); eval do { local (@ARGV, $/) = shift; <> }; die $@ if $@;
     for my $rc (@ARGV) { my ($re) = grep { $rc =~ /$_/ } keys %{$nrconf{override_rc}};

@@ -52,6 +52,7 @@ const GATEWAY = runs('/usr/bin/bramble gateway --config config.json');
 test('the settings of the packaged units pass', async (t) => {
   t.is(await check(t, WORKER, { variables: `${JOB}WORK_FLAGS=--results "my log"` }), '');
   t.is(await check(t, 'bramble-vip@10.0.0.9.service', {}), '');
+  t.is(await check(t, 'bramble-backup.service', {}), '');
   t.is(await check(t, 'bramble-failover@app.service', { variables: 'FAILOVER_COMMAND=sleep 1d' }), '');
   t.is(await check(t, 'bramble-gateway.service', { dropIn: GATEWAY, config: { insecure: true } }), '');
 });
