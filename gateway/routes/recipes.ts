@@ -80,6 +80,14 @@ const LifeCycle = z
         .meta({ id: 'NewerFiles' }),
     ),
     stop: z.object({ node: text, stoppedMsAgo: z.number() }).meta({ id: 'ServiceStop' }).optional(),
+    group: z
+      .object({
+        with: text.optional(),
+        alias: text.optional(),
+        nodes: z.array(z.object({ node: text, isReady: z.boolean() }).meta({ id: 'GroupMember' })),
+      })
+      .meta({ id: 'ServiceGroup' })
+      .optional(),
     isUnannounced: z.boolean().optional(),
     crashes: z.array(z.object(crash).meta({ id: 'ServiceCrash' })).optional(),
     setbacks: z

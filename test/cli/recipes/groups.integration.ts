@@ -3,6 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import type { LockFacts, RecipeFacts } from '#service-manager/status/facts.ts';
+import { serviceRows } from '#service-manager/status/rows.ts';
+import { jsonOf, startGateway } from '../../support/gateways.ts';
 import { eventually, startServer, temporaryFolder } from '../../support/processes.ts';
 
 // Only Linux has the abstract sockets through which the members find each other.
@@ -45,11 +48,18 @@ linuxTest('a dependent starts after its primary’s probe, stops before it, and 
     );
   }, 'both services have a standby');
 
+  // The console and the alerts have only what the gateway passes on.
+  const gateway = await startGateway(t, [server.address]);
+  const { locks, ...recipes } = await jsonOf<RecipeFacts & { locks: LockFacts[] }>(gateway.ask('/services'));
+  t.like(serviceRows({ nodes: [], locks, recipes, formatSpan: String }), [
+    { name: 'db' },
+    { with: 'db', standbys: ['b'] },
+  ]);
+
   first.kill('SIGTERM');
   await expect('web stops', 'db stops', 'db on b', 'passes', 'web on b');
   second.kill('SIGKILL');
   await eventually(() => read().includes('web stops'), 'the dependent stops when its primary dies');
-  t.pass();
 });
 
 linuxTest(
