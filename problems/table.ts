@@ -410,7 +410,7 @@ const OF_NETWORK = {
   'link-slow': {
     ...warning('slow link', 'Link is slow', '{node} → {peer}'),
     threshold: `A round trip has taken at least ${LIMITS.roundTripMs.link} ms for 10 s.`,
-    sentence: 'the link from {node} to {peer} is slow',
+    sentence: 'the link between {node} and {peer} is slow',
     remedy: CHECK_LINK,
     alert: {
       ...warns('BrambleLinkSlow', 120, 'node', 'peer'),

@@ -325,7 +325,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleLinkSlow" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}the link from {{ .node }} to {{ .peer }} is slow; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ if lt $value 0.0 }}intermittently, {{ end }}{{ with printf "sort_desc({__name__=~%q,alert=%q,cluster=%q,node=%q,peer=%q})" "cluster:bramble_problem:level|cluster:bramble_problem:recent" "BrambleLinkSlow" $labels.cluster $labels.node $labels.peer | query }}{{ with (first .).Labels }}the link between {{ .node }} and {{ .peer }} is slow; check the cables, the switch and the firewalls between {{ .node }} and {{ .peer }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblelinkslow
       - alert: BramblePacketLoss
         expr: group by (cluster, node, peer) (cluster:bramble_problem:level{alert="BramblePacketLoss"} and last_over_time(cluster:bramble_problem:level{alert="BramblePacketLoss"}[20s])) or max by (cluster, node, peer) (cluster:bramble_problem:recent{alert="BramblePacketLoss"})
