@@ -5,6 +5,7 @@ import type { Browser } from 'playwright-core';
 import { artifactPath, openBrowser } from '../../support/browser.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
 import { Scope } from '../../support/processes.ts';
+import { CLIPPED_TEXT } from '../console/clipped-text.ts';
 
 const forAll = new Scope();
 let browser: Browser;
@@ -79,6 +80,14 @@ test.serial('playground: a link that is copied during a replay has the action th
   await visitor.until('globalThis.copied !== undefined');
   t.regex(await page.evaluate('copied'), /~kill~n3/);
   t.deepEqual(visitor.errors, []);
+  await visitor.close();
+});
+
+test.serial('playground: a phone cuts no text', async (t) => {
+  const visitor = await Visitor.open(browser, `${address}#scene=stale-read`, { width: 390, height: 844 });
+  await visitor.playScene('stale-read', 2);
+  await visitor.page.screenshot({ path: artifactPath('playground-phone.png'), fullPage: true });
+  t.deepEqual(await visitor.page.evaluate(CLIPPED_TEXT), []);
   await visitor.close();
 });
 
