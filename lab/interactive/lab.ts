@@ -10,7 +10,7 @@ export const LAB: Command = {
   family: 'lab',
   summary: 'Run a local cluster with a client workload and a web console',
   details: [
-    'The lab starts a server and an agent for each node, with a new key and token. It also starts an HTTP gateway, and clients that lock, append, read and change keys. It prints the console’s address, and then each new leader, failure and recovery. The clients record their operations in DIR/history.jsonl, which is rotated to DIR/history-before.jsonl when it grows large. DIR/lab.json lists the processes and their addresses. Ctrl-C stops everything. A lab started with the same DIR reuses its data.',
+    'The lab starts a server and an agent for each node, with a new key and token. It also starts an HTTP gateway, clients that lock, append, read and change keys, and a sensor that writes the log demo-greenhouse. It prints the console’s address, and then each new leader, failure and recovery. The clients record their operations in DIR/history.jsonl, which is rotated to DIR/history-before.jsonl when it grows large. DIR/lab.json lists the processes and their addresses. Ctrl-C stops everything. A lab started with the same DIR reuses its data.',
     'With --smoke it injects one fault of each kind within a minute, checks the clients’ history for violations, prints a summary, and exits 0 or 1.',
     'With --json the first line is the object of lab.json; each further line is one event.',
   ],

@@ -11,6 +11,7 @@ import { Monitoring, type MonitoringPlan } from '../monitoring/monitoring.ts';
 import type { Audit } from './audit.ts';
 import { follow } from './follow.ts';
 import { runQueue } from './queue.ts';
+import { runSensor } from './sensor.ts';
 import { StallMeter } from './stall.ts';
 import { type StatusBoard, work } from './work.ts';
 
@@ -34,9 +35,10 @@ export async function supervise(
   const board = new LabStatusBoard(lab);
   void board.follow(signal);
   const stopMonitoring = monitoring && startMonitoring(monitoring, lab, stop);
-  const workers = queue
-    ? runQueue(lab, () => board.faults, signal).catch(({ message }: Error) => stop.fail(message))
-    : null;
+  const workers = Promise.all([
+    queue && runQueue(lab, () => board.faults, signal),
+    workload && runSensor(lab.access, signal),
+  ]).catch(({ message }: Error) => stop.fail(message));
   try {
     if (workload) await work({ lab, board, stop: signal, hurry: stop.hurry });
     await untilAborted(signal);

@@ -4,8 +4,8 @@ import test, { type ExecutionContext } from 'ava';
 import { artifactPath, openBrowser } from '../../support/browser.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { shared } from '../../support/processes.ts';
-import { crowdedView, NO_RECIPES, RESPONSES } from './crowded-cluster.ts';
-import { button, openPage, row, visit } from './data-lab.ts';
+import { crowdedView, LONG_NAME, NO_RECIPES, RESPONSES } from './crowded-cluster.ts';
+import { button, link, openPage, row, visit } from './data-lab.ts';
 import { type FakeAgentOptions, startFakeAgent } from './fake-agent.ts';
 
 const browser = shared(test, (scope) => openBrowser(scope));
@@ -85,4 +85,42 @@ test.serial('an error leaves the fault form with the next change, or after a whi
   await error.waitFor();
   await page.clock.fastForward(16_000);
   await error.waitFor({ state: 'detached' });
+});
+
+test.serial('a plot of extreme or constant values keeps the page usable', async (t) => {
+  const { page } = await open(t, 'logs');
+  const fields = {
+    constant: [7, 7],
+    nanoseconds: [1.8e18, 1.8e18 + 512],
+    huge: [-1e308, 1e308],
+    tiny: [0, 5e-324],
+  };
+  const lines = [0, 1].map((offset) => {
+    const data = JSON.stringify(
+      Object.fromEntries(Object.entries(fields).map(([name, pair]) => [name, pair[offset]])),
+    );
+    return `${JSON.stringify({ offset, data, time: new Date(Date.now() - 60_000).toISOString() })}\n`;
+  });
+  await page.route('**/gateway/v1/logs/*', (route) => {
+    const isEnd = route.request().url().includes('last=0');
+    return route.fulfill({
+      headers: { 'bramble-after': `${isEnd ? 1 : -1}@a` },
+      body: isEnd ? '' : lines.join(''),
+    });
+  });
+  await link(page, LONG_NAME).click();
+  for (const [name, highest] of Object.entries({
+    constant: '7',
+    nanoseconds: '1.8e+18',
+    huge: '1e+308',
+    tiny: '5e-324',
+  })) {
+    await page.getByLabel('Field').selectOption(name);
+    await page
+      .locator('.facts > div')
+      .filter({ hasText: `Highest${highest} ` })
+      .waitFor();
+    await page.screenshot({ path: artifactPath(`plot-${name}.png`) });
+  }
+  t.pass();
 });

@@ -1,8 +1,10 @@
-// A pass over the operator's tasks (data-tasks.ts), and over what can go wrong during them (data-mishaps.ts).
+// A pass over the operator's tasks (data-tasks.ts, data-plots.ts), and over what can go wrong during them
+// (data-mishaps.ts).
 
 import test from 'ava';
 import { isSearch } from '../../support/scale.ts';
 import { testMishaps } from './data-mishaps.ts';
+import { testPlots } from './data-plots.ts';
 import { testDataTasks } from './data-tasks.ts';
 
 const LOOKS = [
@@ -11,4 +13,6 @@ const LOOKS = [
   ['projector', 'dark'],
 ] as const;
 
-testMishaps(test, testDataTasks(test, isSearch ? LOOKS : LOOKS.slice(0, 1)));
+const lab = testDataTasks(test, isSearch ? LOOKS : LOOKS.slice(0, 1));
+testMishaps(test, lab);
+testPlots(test, lab);

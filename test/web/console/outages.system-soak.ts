@@ -42,6 +42,18 @@ async function open(t: ExecutionContext, path = ''): Promise<Page> {
   return visit(t, site(), site().lab.console.replace('#', `${path}#`), 'laptop');
 }
 
+test.serial('the lab’s sensor has a past and a present on the Logs page', async (t) => {
+  const page = await open(t, 'logs');
+  await page.getByRole('link', { name: 'demo-greenhouse' }).click();
+  const values = page.getByRole('region', { name: 'Values' });
+  await values.getByText('following').waitFor();
+  const count = values.locator('dd').first();
+  const before = await count.innerText();
+  t.true(Number(before) > 500);
+  await count.filter({ hasNotText: before }).waitFor();
+  await picture(page, 'sensor');
+});
+
 test.serial(
   'Nodes shows no lag of a node without its agent, and no state without its own agent',
   async (t) => {

@@ -80,11 +80,11 @@ async function addSampleData(client: Client): Promise<void> {
     'config/timezone': 'Europe/Berlin',
   };
   await client.write(Object.entries(keys).map(([put, value]) => ({ put, value })));
-  await client.logs.create('readings', { keep: { bytes: 5_000_000 } });
+  await client.logs.create('doors', { keep: { bytes: 5_000_000 } });
   for (let at = 0; at < 40; at++)
-    await client.append('readings', `{"room":"kitchen","celsius":${20 + (at % 3)}}`);
-  await client.append('readings', Uint8Array.of(0x02, 0x8a, 0x00, 0xff, 0x10));
-  await client.consumers.seek('readings', 'archiver', 29);
+    await client.append('doors', `{"door":"kitchen","state":"${at % 2 ? 'closed' : 'open'}"}`);
+  await client.append('doors', Uint8Array.of(0x02, 0x8a, 0x00, 0xff, 0x10));
+  await client.consumers.seek('doors', 'archiver', 29);
   const lock = await client.lock('backup', { holder: 'pi1', ttlMs: 60_000 });
   await client.kv.put('config/maintenance', 'backup in progress', { lock, bound: true });
   for (const holder of ['pi2', 'pi3']) client.lock('backup', { holder }).catch(() => {});
@@ -112,10 +112,14 @@ async function takeDataPages(page: Page, client: Client): Promise<void> {
   await page.locator('.changes li').waitFor();
   await take(page, 'keys', 520);
   await openPage(page, 'Logs');
-  await follow('readings');
+  await follow('doors');
   await page.getByText('02 8a').waitFor();
   await page.getByRole('cell', { name: 'archiver' }).waitFor();
-  await take(page, 'logs', 440);
+  await take(page, 'logs', 480);
+  await openPage(page, 'Logs');
+  await follow('demo-greenhouse');
+  await page.getByRole('region', { name: 'Values' }).getByText('following').waitFor();
+  await take(page, 'plot', 600);
   await openPage(page, 'Locks');
   await follow('backup');
   await page.getByRole('table', { name: 'Queue' }).getByText('pi3').waitFor();

@@ -5,6 +5,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Page } from 'playwright-core';
 import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX } from '#core/base/limits.ts';
+import { artifactPath } from '../../support/browser.ts';
 import { eventually } from '../../support/processes.ts';
 import { isSearch } from '../../support/scale.ts';
 import { openPage, shareDataLab, visit } from './data-lab.ts';
@@ -12,6 +13,7 @@ import { openPage, shareDataLab, visit } from './data-lab.ts';
 const shared = shareDataLab(test);
 const BATCH = 125;
 const JOBS = isSearch ? 10_000 : 1_000;
+const READINGS = isSearch ? 525_600 : 52_560;
 const LOG_BYTES = isSearch ? 1e9 : 2e7;
 
 /** Splits [0, count) into batches. */
@@ -72,6 +74,27 @@ test.serial('100,000 keys are paged and searched', async (t) => {
   await step(t, page, page.getByLabel('Search keys and values').fill('v99900'), '199900');
   const bytes = await largestResponse(page, 'keys');
   t.true(bytes > 0 && bytes < 10_000, `${bytes} bytes`);
+});
+
+test.serial('a year of readings is plotted with progress, and its one spike survives', async (t) => {
+  const { client, lab } = shared();
+  const startMs = Date.now() - READINGS * 60_000;
+  await client.logs.create('year');
+  await client.appendAll(
+    'year',
+    Array.from({ length: READINGS }, (_, at) => ({
+      time: startMs + at * 60_000,
+      data: `{"celsius":${at === 12_345 ? 99 : (10 + 9 * Math.sin(at / 83_650) + 4 * Math.sin(at / 229)).toFixed(1)},"hPa":1013}`,
+    })),
+  );
+  const page = await visit(t, shared(), lab.console, 'laptop');
+  await openPage(page, 'Logs');
+  const progress = page.getByRole('progressbar', { name: 'Progress' }).waitFor();
+  await step(t, page, click(page, 'link', 'year'), READINGS.toLocaleString('en'));
+  await progress;
+  t.regex(await page.getByRole('region', { name: 'Values' }).innerText(), /Highest\s+99 /);
+  await page.screenshot({ path: artifactPath('plot-year.png') });
+  await client.logs.delete('year');
 });
 
 test.serial('10,000 logs are paged and searched, and a large one is read at both ends', async (t) => {

@@ -157,6 +157,7 @@ async function election(visit: Visit): Promise<void> {
   t.is((await user.texts(flights('vote.reply'))).length, 3);
   await user.sees(['#picture .labels text', /^vote granted/]);
   await picture('election');
+  t.deepEqual(await user.read(CLIPPED_TEXT), []);
   for (const part of ['#picture svg', '#moment', '#play', '#live', '#clock', '#moments li'])
     t.true(await user.isInViewport([part]), part);
   await assertReadable(visit, 'the replay');

@@ -94,16 +94,20 @@ export const readGateway = async <T>(path: string, query: Query, signal: AbortSi
 export const readAgent = async <T>(path: string, query: Query, signal: AbortSignal): Promise<T> =>
   (await request(withQuery(`/api/${path}`, query), { signal })).json();
 
-/** Yields the lines of a response as they arrive. Leaving the loop closes the connection. */
-export async function* linesOf({ body }: Response): AsyncGenerator<string> {
+/** Yields the lines of a response, as many at a time as have arrived. Leaving the loop closes the connection. */
+export async function* lineBatchesOf({ body }: Response): AsyncGenerator<string[]> {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
   try {
     for (let rest = '', part = await reader.read(); !part.done; part = await reader.read()) {
       const lines = (rest + part.value).split('\n');
       rest = lines.pop()!;
-      yield* lines;
+      yield lines;
     }
   } finally {
     reader.cancel().catch(() => {});
   }
+}
+
+export async function* linesOf(response: Response): AsyncGenerator<string> {
+  for await (const lines of lineBatchesOf(response)) yield* lines;
 }

@@ -73,15 +73,13 @@ export function Button(props: {
   readonly isDisabled?: boolean;
   readonly kind?: string;
   readonly label?: string;
-  readonly title?: string | undefined;
   readonly children: ComponentChildren;
 }) {
-  const { onClick, isDisabled = false, kind, label, title, children } = props;
+  const { onClick, isDisabled = false, kind, label, children } = props;
   return (
     <button
       type="button"
       class={kind}
-      title={title}
       aria-label={label}
       aria-disabled={isDisabled}
       onClick={() => isDisabled || onClick()}

@@ -129,23 +129,19 @@ export function LocksPage({
   const { value } = usePolled(id, POLL_INTERVAL_MS, (signal) => readAgent<LockPage>('locks', query, signal));
   const [releasing, setReleasing] = useState<ListedLock | null>(null);
   const selected = parameters.get('lock');
+  const mayRelease = ({ name }: ListedLock): boolean => allows(scope, 'administer', name);
   const action: Column<ListedLock> = {
     title: 'Action',
     kind: 'medium number',
-    cell: (lock, isGone) => {
-      const isAllowed = allows(scope, 'administer', lock.name);
-      const title = isAllowed ? undefined : 'Needs an API token that may administer this lock';
-      return (
-        <Button
-          label={`Force-release ${lock.name}`}
-          title={title}
-          isDisabled={isGone || !isAllowed}
-          onClick={() => setReleasing(lock)}
-        >
-          Force-release
-        </Button>
-      );
-    },
+    cell: (lock, isGone) => (
+      <Button
+        label={`Force-release ${lock.name}`}
+        isDisabled={isGone || !mayRelease(lock)}
+        onClick={() => setReleasing(lock)}
+      >
+        Force-release
+      </Button>
+    ),
   };
   return (
     <>
@@ -165,6 +161,9 @@ export function LocksPage({
             stacks
             empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'}
           />
+          {value?.locks.every(mayRelease) === false && (
+            <p class="note">Force-release needs an API token that may administer the lock.</p>
+          )}
         </section>
         {selected !== null && (
           <div class="column">

@@ -8,7 +8,9 @@ import { describeEmpty, readGateway, type TokenScope } from '../session.ts';
 import type { Polled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
 import { Detail, Facts, Filter, Pager, wholeNumber } from '../widgets.tsx';
-import { type Log, NO_POSITION, Records } from './records.tsx';
+import type { Log } from './api.ts';
+import { NO_PLOT } from './readings.tsx';
+import { LogContent, NO_POSITION } from './records.tsx';
 
 const POLL_INTERVAL_MS = 2_000;
 const PAGE_ROWS = 50;
@@ -83,10 +85,10 @@ function OneLog({ logs, consumers, parameters }: ViewProps) {
           <p class="empty">{placeholder}</p>
         </section>
       ) : (
-        <Records log={log} parameters={parameters} />
+        <LogContent log={log} parameters={parameters} />
       )}
       <div class="column">
-        <Detail title={name} closeUrl={linkTo({ log: null, ...NO_POSITION })}>
+        <Detail title={name} closeUrl={linkTo({ log: null, ...NO_POSITION, ...NO_PLOT })}>
           {log && <Facts facts={factsOf(log)} />}
           <Table
             label="Consumers"

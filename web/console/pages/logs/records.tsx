@@ -3,27 +3,19 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { formatBytes, formatCount, pluralize, withControlPictures } from '../../format.ts';
 import { State, usePolled } from '../dated.tsx';
-import { go, linkTo } from '../router.ts';
+import { currentRoute, go, linkTo } from '../router.ts';
 import { Badge, Button, Card, wholeNumber } from '../widgets.tsx';
-import { type LogRecord, type RecordPage, readPage, readTail } from './api.ts';
-
-export interface Log {
-  readonly log: string;
-  readonly guard: string | null;
-  readonly start: number;
-  /** The offset of the next record. */
-  readonly count: number;
-  readonly bytes: number;
-  readonly keep?: { readonly bytes?: number; readonly ageMs?: number };
-}
+import { findByTime, type Log, type LogRecord, type RecordPage, readPage, readTail } from './api.ts';
+import { formatTime } from './period.ts';
+import { Readings, TimeInput } from './readings.tsx';
+import { hasValues } from './values.ts';
 
 const POLL_INTERVAL_MS = 500;
 const PAGE_RECORDS_MAX = 50;
 /** The target size of a page. If the records are large, a page has fewer than PAGE_RECORDS_MAX. */
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
-/** In the browser's time zone. This locale writes `2027-01-31 14:05:30`, as the commands do. */
-const TIME_FORMAT = new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium' });
+const SEARCH_TIMEOUT_MS = 30_000;
 
 export interface RecordText {
   readonly text: string;
@@ -81,7 +73,7 @@ function RecordRow({ record, mark }: { readonly record: LogRecord; readonly mark
       <small>
         {record.time !== undefined && (
           <time dateTime={record.time} title={record.time}>
-            {TIME_FORMAT.format(new Date(record.time))} ·
+            {formatTime(Date.parse(record.time))} ·
           </time>
         )}
         {isBinary && <Badge>hex</Badge>} {formatBytes(bytes)}
@@ -110,21 +102,48 @@ interface NavigationProps {
   readonly to: number | null;
 }
 
-function Navigation({ log: { start, count }, size, from, to }: NavigationProps) {
-  const jump = (event: Event): void => {
-    event.preventDefault();
-    const at = Number(new FormData(event.currentTarget as HTMLFormElement).get('offset'));
-    // `count` may be seconds old, so it cannot tell whether the log has that offset.
-    show({ from: Math.max(start, at - Math.floor(size / 2)), at });
+/** Goes to an offset, or to the record of a time. */
+function Jumps({ log: { log, start }, size }: Pick<NavigationProps, 'log' | 'size'>) {
+  const [notice, setNotice] = useState('');
+  // The log's `count` may be seconds old, so it cannot tell whether the log has that offset.
+  const jump = (at: number): void => show({ from: Math.max(start, at - Math.floor(size / 2)), at });
+  const jumpToTime = async (timeMs: number): Promise<void> => {
+    const record = await findByTime(log, timeMs, AbortSignal.timeout(SEARCH_TIMEOUT_MS));
+    if (record === undefined) setNotice(`The log has no record from ${formatTime(timeMs)} or later.`);
+    // The user may have left the log meanwhile.
+    else if (currentRoute.value.parameters.get('log') === log) jump(record.offset);
   };
+  const onSubmit = (act: (text: string) => void) => (event: Event) => {
+    event.preventDefault();
+    setNotice('');
+    act((event.currentTarget as HTMLFormElement).querySelector('input')!.value);
+  };
+  const toTime = (text: string): void =>
+    void jumpToTime(Date.parse(text)).catch((error: Error) => setNotice(error.message));
+  return (
+    <div class="toolbar choices">
+      <form class="jump" onSubmit={onSubmit(toTime)}>
+        <TimeInput name="Time" />
+        <button type="submit">Go to time</button>
+      </form>
+      <form class="jump" onSubmit={onSubmit((text) => jump(Number(text)))}>
+        <input type="number" min={0} required aria-label="Offset" placeholder="Offset" />
+        <button type="submit">Go</button>
+      </form>
+      {notice !== '' && (
+        <p class="caution" role="status">
+          {notice}
+        </p>
+      )}
+    </div>
+  );
+}
+
+function Navigation({ log: { start, count }, size, from, to }: NavigationProps) {
   // A page of older records ends where this one begins, so that none is repeated.
   const showOlder = (first: number): void => show({ from: first, to: Math.min(from, first + size) });
   return (
     <div class="toolbar">
-      <form class="jump" onSubmit={jump}>
-        <input type="number" name="offset" min={0} required aria-label="Offset" placeholder="Offset" />
-        <button type="submit">Go</button>
-      </form>
       <div class="pager">
         <Button isDisabled={from <= start} onClick={() => showOlder(start)}>
           Oldest
@@ -152,7 +171,32 @@ function Skipped({ from, count }: NonNullable<RecordPage['skipped']>) {
   );
 }
 
-export function Records({ log, parameters }: { readonly log: Log; readonly parameters: URLSearchParams }) {
+interface RecordsProps {
+  readonly log: Log;
+  readonly parameters: URLSearchParams;
+}
+
+/** Whether at least half of the records can be plotted. */
+const areReadings = (records: readonly LogRecord[]): boolean =>
+  records.filter(({ time, data, encoding }) => time && !encoding && hasValues(data)).length >=
+  Math.max(1, records.length / 2);
+
+/** The plot appears with the first page that has readings, and then stays. */
+export function LogContent(props: RecordsProps) {
+  const [hasReadings, setHasReadings] = useState(props.parameters.has('period'));
+  return (
+    <div class="column">
+      {hasReadings && <Readings {...props} />}
+      <Records {...props} onPage={(records) => setHasReadings((had) => had || areReadings(records))} />
+    </div>
+  );
+}
+
+function Records({
+  log,
+  parameters,
+  onPage,
+}: RecordsProps & { onPage(records: readonly LogRecord[]): void }) {
   const { log: name, start, count, bytes } = log;
   const offset = (part: string) => (parameters.has(part) ? wholeNumber(parameters.get(part)) : null);
   const [from, to, at] = [offset('from'), offset('to'), offset('at')];
@@ -167,6 +211,7 @@ export function Records({ log, parameters }: { readonly log: Log; readonly param
       ? readTail(name, size, signal, previous)
       : readPage(name, { from: first, limit }, signal, previous),
   );
+  useEffect(() => onPage(value?.records ?? []), [value]);
   // The tail is frozen while the pointer is over it, because new records would move the rows' buttons.
   const [hovered, setHovered] = useState<RecordPage | undefined>();
   const isFrozen =
@@ -183,6 +228,7 @@ export function Records({ log, parameters }: { readonly log: Log; readonly param
   const isMissing = at !== null && value !== undefined && !records.some((record) => record.offset === at);
   return (
     <Card title="Records, newest first" actions={status}>
+      <Jumps log={log} size={size} />
       <Navigation
         log={log}
         size={size}
