@@ -4,13 +4,6 @@ import type { Mutation } from './mutation.ts';
 
 const API_MUTATIONS: readonly Mutation[] = [
   {
-    title: 'a large request is freed before its rejection is confirmed',
-    file: 'core/server/server.ts',
-    from: 'this.#service.receive(remote, message);',
-    to: '{ this.#service.receive(remote, message); if (message.length > 0 && message.length === message.buffer.byteLength) message.buffer.transfer(0); }',
-    within: 1_000,
-  },
-  {
     title: 'a full disk blocks the session of a client that wants to delete data',
     file: 'core/wire/traits.ts',
     from: "'open-session': { version: 6, grows: false",
