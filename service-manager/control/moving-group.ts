@@ -50,11 +50,11 @@ export class MovingGroup {
     return null;
   }
 
-  /** A clause about the first dependent whose saves fail. */
+  /** A clause about the first dependent whose saves fail. A failed disk does not recover by waiting. */
   async findUnsaved(): Promise<string | null> {
     for (const lock of this.dependents) {
-      const { problem } = await new HolderView(this.#client, lock).until(() => true);
-      if (problem !== null)
+      const { problem, record } = await new HolderView(this.#client, lock).until(() => true);
+      if (problem !== null && record?.diskFault === undefined)
         return `the changes of its dependent ${this.nameOf(lock)} are not saved: ${problem}`;
     }
     return null;

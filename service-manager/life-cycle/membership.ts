@@ -53,7 +53,7 @@ export interface MembershipOptions {
   readonly alias: string | undefined;
   /** Undefined for a root. */
   readonly primaryName: string | undefined;
-  readonly folder: { readonly hasFailingSaves: boolean } | null;
+  readonly folder: { readonly hasFailingSaves: boolean; readonly hasDiskFault: boolean } | null;
   readonly runs: Runs;
 }
 
@@ -160,13 +160,16 @@ export class Membership implements Participant {
     if (primaryName === undefined)
       return dependentsOf(this.services, name).length > 0 ? { name, alias, node, isReady: true } : null;
     if (this.#isFit === null) return null;
-    const isPinned = this.#state === 'stopped' || folder?.hasFailingSaves || undefined;
+    // A failed disk does not recover by waiting, so the group leaves it.
+    const isUnsaved = folder?.hasFailingSaves === true && !folder.hasDiskFault;
+    const isPinned = this.#state === 'stopped' || isUnsaved || undefined;
     return { name, alias, node, with: primaryName, isReady: await this.#isReady(), isPinned };
   }
 
   /** A start that is in progress gets its chance, however long it takes. */
   async #isReady(): Promise<boolean> {
     const { client, name, node } = this.#site;
+    if (this.#options.folder?.hasDiskFault) return false;
     if (this.#condition !== null) return this.#condition !== 'unproven';
     if (this.#state === 'stopped') return true;
     if (this.#hasFailed !== false) {

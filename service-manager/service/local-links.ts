@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import process from 'node:process';
 import { parseValue } from '../../core/client/recipes/layout.ts';
+import { untilAborted } from '../../host/process/stop-signal.ts';
 import { DISMISSALS, type Link, type LinkMessage, type LocalLinks } from '../life-cycle/group-link.ts';
 
 /** Any process on the machine can connect. */
@@ -44,14 +45,15 @@ export const localLinks: LocalLinks | null =
   process.platform !== 'linux'
     ? null
     : {
-        listen(address, signal, onLink) {
+        async listen(address, signal, onLink) {
           const server = createServer((socket) => onLink(linkOver(socket))).unref();
-          const listening = once(server, 'listening', { signal });
-          server.on('error', () => {}).listen({ path: pathOf(address), signal });
-          return listening.then(
+          server.on('error', () => {}).listen(pathOf(address));
+          const isListening = await once(server, 'listening').then(
             () => true,
             () => false,
           );
+          if (isListening) void untilAborted(signal).then(() => server.close());
+          return isListening;
         },
         connect(address) {
           const socket = connect(pathOf(address));

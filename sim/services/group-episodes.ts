@@ -191,14 +191,19 @@ export const GROUP_EPISODES = {
     mayLose: false,
     needs,
     async play(stage, holder) {
-      const node = pickDependent(stage).on(holder);
+      const dependent = pickDependent(stage);
+      const node = dependent.on(holder);
       const others = stage.othersOf(holder);
       const starts = countStarts(stage.nodes);
       const failAtStart = (): void => {
         node.failsAtStart = true;
         node.signal('SIGTERM');
       };
-      await stage.prng.pick([...CAUSES, failAtStart])(node);
+      const failDisk = (): void => {
+        dependent.history.excuse(node.disk.content, null, node.disk.attemptedAtMs);
+        node.disk.fault = 'read-only';
+      };
+      await stage.prng.pick([...CAUSES, failAtStart, failDisk])(node);
       await requireGroupOn(stage, others, GROUP_MOVE_MS_MAX);
       await stage.pause(2 * GROUP_MOVE_AFTER_MS);
       if (countStarts(stage.nodes) !== starts + 1) throw new Error('the group has not moved exactly once');

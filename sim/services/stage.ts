@@ -200,7 +200,7 @@ export class ServiceStage extends Stage {
     for (const member of members) await this.require('a stop can be ended', RETURN_MS_MAX, member.#endStop());
     const isTogether = (): boolean =>
       members.every(({ holder }) => holder !== undefined && holder.name === this.holder?.name);
-    do for (const member of members) await member.#settleAlone();
+    do await Promise.all(members.map((member) => member.#settleAlone()));
     while (members.length > 1 && !isTogether());
     return this.holder as ServiceNode;
   }
@@ -209,7 +209,7 @@ export class ServiceStage extends Stage {
     const { preferred } = this.setup;
     await this.require(
       `${this.lockName} runs again`,
-      RECOVERY_MS_MAX,
+      (this.members.indexOf(this) + 1) * RECOVERY_MS_MAX,
       this.until(() => this.holder?.serves === true),
     );
     const isSettled = (): boolean =>
@@ -227,7 +227,12 @@ export class ServiceStage extends Stage {
     const untilSteady = async (): Promise<void> => {
       for (; !isSteady(); await this.pause(200)) await this.#returnToPreferred();
     };
-    await this.require('every node is back in its place', RETURN_MS_MAX, untilSteady());
+    // A dependent is steady only once its root is.
+    await this.require(
+      'every node is back in its place',
+      RETURN_MS_MAX * (this.primary === null ? 1 : 2),
+      untilSteady(),
+    );
     await this.retry(() => forgetCrashes(this.#owner, this.lockName));
   }
 

@@ -71,7 +71,10 @@ export function drawStep(
   const types = ['enable', 'set', 'set', 'disable', ...Array(3).fill(hasEntries ? 'entry' : 'enable')];
   const type: Step['type'] = template === 'work' ? 'entry' : random.pick(types);
   if (type === 'disable' || random.chance(0.08)) return { type, values: {}, unset: [], isFirst: false };
-  const names = settingsOf(template).filter((name) => hasProbes || !name.startsWith('probe'));
+  // The previous release has no --with.
+  const names = settingsOf(template).filter(
+    (name) => name !== 'with' && (hasProbes || !name.startsWith('probe')),
+  );
   const isJob = (name: SettingName): boolean => JOBS.some((job) => job === name);
   const share = type === 'set' ? 0.12 : 0.35;
   const drawn: Values = Object.fromEntries(
