@@ -1,5 +1,6 @@
 /** `bramble move`: checks that a service can move, requests that (life-cycle/move-request.ts), and waits for the outcome. */
 
+import { sleep } from '../../core/base/ports.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
@@ -123,6 +124,12 @@ export class Move {
     if (primary !== undefined)
       throw this.#error(`it runs only where ${primary} does, which runs nowhere; see bramble status`);
     this.#group = new MovingGroup(client, members, root);
+    const { to, nodes } = this.#options;
+    if (to !== null && (await this.#group.forgetFailures((node) => isNamed({ client: node }, to, nodes)))) {
+      // The dependent notices that at its next poll, and the root at the one after.
+      await sleep(client.clock, 3 * MOVE_POLL_MS);
+      this.#group = new MovingGroup(client, await readMembers(client), root);
+    }
     if (root === this.#options.name) return;
     const setUps = await readSetUps(client, root);
     this.#options = { ...this.#options, name: root, label: this.#group.nameOf(root), setUps };

@@ -9,6 +9,7 @@ import { moveLock } from '../life-cycle/move-request.ts';
 import { findBetterNode } from '../life-cycle/start-decision.ts';
 import { readStop } from '../life-cycle/stops.ts';
 import { dependentsOf, missingOn } from '../records/groups.ts';
+import { parseFailures, recordKey } from '../records/life-cycles.ts';
 import { serviceOfLock } from '../records/names.ts';
 import { HolderView } from './holder-view.ts';
 import { findFailedStart } from './next-start.ts';
@@ -58,6 +59,18 @@ export class MovingGroup {
         return `the changes of its dependent ${this.nameOf(lock)} are not saved: ${problem}`;
     }
     return null;
+  }
+
+  /** The owner's move tests a repair. Resolves to whether a dependent had failed starts on such a node. */
+  async forgetFailures(isTarget: (node: string) => boolean): Promise<boolean> {
+    const { kv } = this.#client;
+    const forget = async (lock: string): Promise<boolean> => {
+      const key = recordKey(lock, 'failures');
+      const hasFailed = parseFailures(await kv.get(key)).some(({ node }) => isTarget(node));
+      if (hasFailed) await kv.delete(key).catch(ignoreRequestError);
+      return hasFailed;
+    };
+    return (await Promise.all(this.dependents.map(forget))).includes(true);
   }
 
   /** The dependents for whose sake the group would leave the node of `target` again, for that of one of `others`. */

@@ -73,6 +73,7 @@ export class Membership implements Participant {
   #isFit: boolean | null = null;
   /** Whether the service has recently failed at its start here. Null if that must be read. */
   #hasFailed: boolean | null = null;
+  #hasFailedStart = false;
 
   constructor(site: Site, options: MembershipOptions) {
     this.#site = site;
@@ -163,7 +164,9 @@ export class Membership implements Participant {
     // A failed disk does not recover by waiting, so the group leaves it.
     const isUnsaved = folder?.hasFailingSaves === true && !folder.hasDiskFault;
     const isPinned = this.#state === 'stopped' || isUnsaved || undefined;
-    return { name, alias, node, with: primaryName, isReady: await this.#isReady(), isPinned };
+    const isReady = await this.#isReady();
+    const hasFailedStart = (this.#condition === null && this.#hasFailedStart) || undefined;
+    return { name, alias, node, with: primaryName, isReady, hasFailedStart, isPinned };
   }
 
   /** A start that is in progress gets its chance, however long it takes. */
@@ -173,6 +176,7 @@ export class Membership implements Participant {
     if (this.#condition !== null) return this.#condition !== 'unproven';
     if (this.#state === 'stopped') return true;
     if (this.#hasFailed !== false) {
+      this.#hasFailedStart = await this.#options.runs.hasFailedStart();
       const failures = parseFailures(await client.kv.get(recordKey(name, 'failures')));
       this.#hasFailed =
         failures.some((each) => each.node === node) || (await this.#options.runs.hasFailedProbe());

@@ -59,13 +59,17 @@ export class Placement implements Participant {
     return !isPinned && client.clock.now() >= this.#returnAfterMs;
   }
 
-  /** Whether a move from the holder with this session would leave no dependent behind. */
+  /**
+   * Whether a return from the holder with this session would leave no dependent behind. After a failed start here, it
+   * would otherwise be repeated whenever the cluster has forgotten that.
+   */
   mayTakeFrom(session: number | undefined): boolean {
     const { name, node } = this.#site;
     const { members, services } = this.#options.membership;
     const holder = members.find((each) => each.name === name && each.session === session);
     const missingThere = missingOn(services, name, holder?.node);
-    return missingOn(services, name, node).every((dependent) => missingThere.includes(dependent));
+    const proven = services.map((each) => (each.hasFailedStart ? { ...each, isReady: false } : each));
+    return missingOn(proven, name, node).every((dependent) => missingThere.includes(dependent));
   }
 
   async prepare(term: Term): Promise<void> {

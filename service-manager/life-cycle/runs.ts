@@ -7,6 +7,7 @@
 
 import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
+import { parseValue } from '../../core/client/recipes/layout.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import {
@@ -144,6 +145,13 @@ export class Runs implements Participant {
     if (!this.#options.recordsFailures) return;
     const { token } = this.#lock as LockHandle;
     await this.#site.client.kv.put(this.#unstartedKey, JSON.stringify({ token } satisfies UnstartedRecord));
+  }
+
+  /** Whether its last start here has failed, with the present settings. */
+  async hasFailedStart(): Promise<boolean> {
+    const [own, entry] = await Promise.all([this.#readOwn(), this.#site.client.kv.get(this.#unstartedKey)]);
+    const unstarted = entry && parseValue<UnstartedRecord>(entry, { token: 'number' });
+    return own?.settingsId === this.#options.settingsId && own.failedToken === unstarted?.token;
   }
 
   /** Whether the service has failed here since its probe last passed on any node. */

@@ -24,6 +24,8 @@ export interface MemberRecord extends GroupedService {
   readonly node: string;
   /** Whether it could run here, given its primary. */
   readonly isReady: boolean;
+  /** Whether its last start here has failed, however long ago. --prefer does not return its group then. */
+  readonly hasFailedStart?: true | undefined;
   /** Whether it is stopped here, or its saves fail. */
   readonly isPinned?: true | undefined;
 }

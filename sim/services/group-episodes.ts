@@ -2,6 +2,7 @@
 
 import {
   BACKOFF_MS_MAX,
+  FAILURES_TTL_MS,
   GROUP_MOVE_AFTER_MS,
   HANDOVER_RETRY_MS,
   MEMBER_TTL_MS,
@@ -205,7 +206,9 @@ export const GROUP_EPISODES = {
       };
       await stage.prng.pick([...CAUSES, failAtStart, failDisk])(node);
       await requireGroupOn(stage, others, GROUP_MOVE_MS_MAX);
-      await stage.pause(2 * GROUP_MOVE_AFTER_MS);
+      // The preferred node must not get the group back when the cluster has forgotten the failed starts.
+      const mayReturn = node.failsAtStart && stage.setup.preferred !== null;
+      await stage.pause(2 * GROUP_MOVE_AFTER_MS + (mayReturn ? FAILURES_TTL_MS : 0));
       if (countStarts(stage.nodes) !== starts + 1) throw new Error('the group has not moved exactly once');
     },
   },

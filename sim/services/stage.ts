@@ -12,6 +12,7 @@ import { StopStart } from '../../service-manager/control/stop-start.ts';
 import { forgetCrashes } from '../../service-manager/life-cycle/crashes.ts';
 import { ignoreRequestError } from '../../service-manager/life-cycle/errors.ts';
 import type { State } from '../../service-manager/life-cycle/machine.ts';
+import { readMembers } from '../../service-manager/life-cycle/membership.ts';
 import { moveLock } from '../../service-manager/life-cycle/move-request.ts';
 import { readStop } from '../../service-manager/life-cycle/stops.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/timeouts.ts';
@@ -241,7 +242,11 @@ export class ServiceStage extends Stage {
     const preferred = this.nodes.find(({ name }) => name === this.setup.preferred);
     if (preferred?.state !== 'standby') return;
     const { problems } = await this.retry(() => this.#readRow());
-    if (problems.some((text) => text.startsWith('--prefer does not return it')))
+    const members = this.members.length > 1 ? await this.retry(() => readMembers(this.#owner)) : [];
+    const hasFailed = members.some(
+      (each) => each.node === preferred.name && (each.hasFailedStart || !each.isReady),
+    );
+    if (hasFailed || problems.some((text) => text.startsWith('--prefer does not return it')))
       await this.move(preferred).catch(({ message }: Error) => this.runner.log?.(message));
   }
 
