@@ -10,6 +10,7 @@ import { checkedInput, isRegularFile } from '../../host/io/checked-input.ts';
 import { interactiveStdin } from '../../host/io/input.ts';
 import { readJsonLines } from '../../host/io/json-lines.ts';
 import { type ByteInput, splitLines } from '../../host/io/lines.ts';
+import { notice } from '../../host/io/report.ts';
 import { StoppablePipe } from '../../host/io/stoppable-pipe.ts';
 import { readTextLines } from '../../host/io/text-lines.ts';
 import type { Context } from '../../host/parsing/command.ts';
@@ -42,7 +43,7 @@ function parseLines(
   if (format === 'text') return readTextLines(input, RECORD_BYTES_MAX, { isCheck });
   if (format === 'json') return readJsonLines(input, RECORD_LINE_FORMAT);
   const warn = (message: string): void => {
-    if (!isCheck) context.output.message(message);
+    if (!isCheck) notice(context, message);
   };
   return readTimedLines(input, format, { isCheck, warn });
 }

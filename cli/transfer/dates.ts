@@ -38,6 +38,8 @@ export class DateReader {
   /** The last difference between two consecutive times, other than zero. */
   #stepMs = 0;
   #hasRepeats = false;
+  /** Whether a time has lacked its UTC offset. */
+  hasUsedZone = false;
 
   constructor(order: DateOrder | null = null, zone = ownZone) {
     this.#order = order;
@@ -103,6 +105,7 @@ export class DateReader {
   }
 
   #fromLocal(localMs: number): number {
+    this.hasUsedZone = true;
     const times = occurrences(localMs, this.#zone);
     const [first, second] = times;
     const remedy = 'if the times are in another zone, name it in TZ, as in TZ=UTC';

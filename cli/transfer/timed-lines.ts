@@ -3,6 +3,7 @@
 import { excerpt, quoteExcerpt } from '../../core/base/excerpt.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import type { NewRecord } from '../../core/index.ts';
+import { machineTimeZone } from '../../core/node/time-zone.ts';
 import { parseObjectLine } from '../../host/io/json-lines.ts';
 import type { ByteInput, Line } from '../../host/io/lines.ts';
 import { readTextLines } from '../../host/io/text-lines.ts';
@@ -37,7 +38,9 @@ export async function* readTimedLines(
       for (const { number, item } of lines) {
         const text = Buffer.from(item.buffer, item.byteOffset, item.length).toString();
         parser ??= text.trimStart().startsWith('{') ? new JsonRows(field) : new CsvRows(field, warn);
+        const hadUsedZone = parser.dates.hasUsedZone;
         const record = parser.read(text, number);
+        if (parser.dates.hasUsedZone && !hadUsedZone) warn(describeZone());
         if (record !== null) records.push({ number: parser.line, item: record });
       }
     } catch (error) {
@@ -50,6 +53,9 @@ export async function* readTimedLines(
   if (parser instanceof CsvRows && parser.problemAtEnd !== null)
     throw invalid(new Error(parser.problemAtEnd));
 }
+
+const describeZone = (): string =>
+  `Reading times without a UTC offset in the zone ${machineTimeZone()}. For another, set TZ, as in TZ=Europe/Berlin.`;
 
 const listNames = (names: readonly string[]): string => JSON.stringify(names.slice(0, 12).map(excerpt));
 
@@ -71,12 +77,12 @@ function findField(field: string, names: readonly string[]): number[] | null {
 
 class JsonRows {
   readonly #name: string;
-  readonly #dates: DateReader;
+  readonly dates: DateReader;
   line = 0;
 
   constructor({ name, dateOrder }: TimeField) {
     this.#name = name;
-    this.#dates = new DateReader(dateOrder);
+    this.dates = new DateReader(dateOrder);
   }
 
   read(text: string, number: number): NewRecord {
@@ -86,7 +92,7 @@ class JsonRows {
     const values = findField(this.#name, names)?.map((at) => object[names[at] as string]);
     if (values === undefined)
       throw new Error(`the field ${quoteExcerpt(this.#name)} is missing; the line has ${listNames(names)}`);
-    return { data: text, time: this.#dates.read(values.length === 1 ? values[0] : values.join(' ')) };
+    return { data: text, time: this.dates.read(values.length === 1 ? values[0] : values.join(' ')) };
   }
 }
 
@@ -100,7 +106,7 @@ interface Header {
 class CsvRows {
   readonly #field: TimeField;
   readonly #warn: (message: string) => void;
-  readonly #dates: DateReader;
+  readonly dates: DateReader;
   #header: Header | null = null;
   /** Until the header is found: the first of the lines with the most cells, which probably is the header. */
   #widest = { line: 0, cells: [] as readonly string[] };
@@ -112,7 +118,7 @@ class CsvRows {
   constructor(field: TimeField, warn: (message: string) => void) {
     this.#field = field;
     this.#warn = warn;
-    this.#dates = new DateReader(field.dateOrder);
+    this.dates = new DateReader(field.dateOrder);
   }
 
   get problemAtEnd(): string | null {
@@ -134,7 +140,7 @@ class CsvRows {
     if (cells === null && (number - this.line >= ROW_LINES_MAX || text.length > RECORD_BYTES_MAX))
       throw new Error('a quote is not closed');
     if (cells === null || text === headerText || cells.every((cell) => cell === '')) return null;
-    const time = this.#dates.read(timeColumns.map((at) => cells[at] ?? '').join(' '));
+    const time = this.dates.read(timeColumns.map((at) => cells[at] ?? '').join(' '));
     const data = this.#field.toJson ? `${converter.toJson(cells)}\n` : text;
     if (Buffer.byteLength(data) > RECORD_BYTES_MAX) throw new Error('its record would exceed 1 MiB');
     return { data, time };

@@ -81,7 +81,7 @@ test('an import keeps its readings’ times, and read merges, reverses and expor
   };
   for (const log of ['out', 'in', 'copy']) await client.logs.create(log);
   await Promise.all([
-    ok('append out --time-field date --to-json', 'date;°C\n01.01.2020;-3,5\n03.01.2020;4\n'),
+    ok('append out --time-field date --to-json --quiet', 'date;°C\n01.01.2020;-3,5\n03.01.2020;4\n'),
     ok('append in =1+1 --time 2020-01-02'),
   ]);
   const [merged, csv, json, late] = await Promise.all([

@@ -35,6 +35,18 @@ export const skip = (title: string): Edit => [
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    kind: 'newly-accepted',
+    reason: 'An append takes a time, which Python’s `WithTime` gives it in a transaction.',
+    edits: [
+      [
+        'if kind not in (bramble.WithOptions, ',
+        'if kind.__name__ != "WithTime" and kind not in (bramble.WithOptions, ',
+      ],
+      ['set(fields) for fields in described', 'set(fields) - {"time"} for fields in described'],
+      ['assert parameters == {"self", *kind', 'assert parameters - {"time"} == {"self", *kind'],
+    ],
+  },
+  {
     kind: 'unsupported',
     reason: 'This test starts a server below cluster version 6.',
     edits: [['[(5, 128), (6, 1024)]', '[(6, 1024)]']],

@@ -13,8 +13,9 @@ import { pytest, succeeds, tools } from './package-tools.ts';
 test('pytest passes against a server and a gateway of the previous release', async (t) => {
   const { entry } = await previousRelease();
   const files = ['api', 'bulk_writer', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
-  // That gateway neither reports the trimmed records of a period nor accepts a watch's cursor.
-  const selection = 'not (https or period_with_trimmed_records or resumes_from_a_cursor)';
+  // That gateway neither reports the trimmed records of a period, nor accepts a watch's cursor or a record's time.
+  const selection =
+    'not (https or period_with_trimmed_records or resumes_from_a_cursor or writers_give_records)';
   await pytest(t, [...files, '-k', selection], { BRAMBLE_TEST_MAIN: entry });
 });
 

@@ -22,7 +22,7 @@ export const CLOCK_STEP = { type: 'read-clock' } as const;
 /** Two clocks drift apart by some milliseconds in this time. */
 const SAMPLE_AGE_MS_MAX = CLIENT_ID_KEPT_MS / 2;
 /** A slower response may have waited out an outage itself. */
-const SAMPLE_DELAY_MS_MAX = 200;
+const SAMPLE_DELAY_MS_MAX = 1_000;
 const SAMPLES_MAX = 3;
 /** How soon a running writer notices the raise of the cluster version. */
 const VERSION_CHECK_MS = 10_000;
@@ -84,10 +84,16 @@ export class Backdating {
     this.#floorMs = null;
   }
 
-  /** The leader read its clock between `sentAt` and now. The offset changes only as far as that proves it wrong. */
+  /**
+   * The leader read its clock between `sentAt` and now, so the offset changes only if that proves it wrong. Most of a
+   * prompt response's delay is the commit, which follows that reading.
+   */
   #sample(sentAt: number, wallMs: number): void {
-    const lowestMs = wallMs - this.#now();
-    this.#offsetMs = Math.min(Math.max(this.#offsetMs ?? lowestMs, lowestMs), wallMs - sentAt);
+    const [lowestMs, highestMs] = [wallMs - this.#now(), wallMs - sentAt];
+    const isPrompt = highestMs - lowestMs <= SAMPLE_DELAY_MS_MAX;
+    if (this.#offsetMs === null || this.#offsetMs < lowestMs)
+      this.#offsetMs = isPrompt ? highestMs : lowestMs;
+    else this.#offsetMs = Math.min(this.#offsetMs, highestMs);
     this.#validUntil = this.#now() + SAMPLE_AGE_MS_MAX;
   }
 

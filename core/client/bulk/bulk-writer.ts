@@ -217,7 +217,8 @@ class BulkWriter {
   async #send(): Promise<{ readonly count: number; readonly offset: number } | null> {
     const position = this.#position;
     if (position?.isUnsaved) return this.#store(position, position.advance(NO_RECORDS));
-    const mayBackdate = this.#options.backdate === true && (await this.#backdating.prepare());
+    const needsTime = this.#options.backdate === true && this.#buffer.peek(1).times[0] === null;
+    const mayBackdate = needsTime && (await this.#backdating.prepare());
     const { lock, token } = this.#options;
     if (await this.#lock?.acquire(this.#forgottenCount > 0)) this.#forgottenCount = 0;
     const fence = this.#lock?.fence ?? ({ lock, token } as FenceOptions);

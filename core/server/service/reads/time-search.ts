@@ -95,10 +95,9 @@ class TimeSearch {
     for (let index = 0; index < spans.length && !this.#isDone; index++) {
       const at = isReverse ? spans.length - 1 - index : index;
       const span = spans[at] as TimeSpan;
-      if (!mayHave(span, period)) continue;
       const from = Math.max(search.from, span.from);
       const to = Math.min(search.to, spans[at + 1]?.from ?? count);
-      if (from >= to) continue;
+      if (from >= to || !mayHave(span, period)) continue;
       if (isIn(period, span.minMs) && isIn(period, span.maxMs)) this.#take({ from, to });
       else await (span.isSorted ? this.#bisect(span, { from, to }) : this.#scan({ from, to }));
     }
