@@ -81,7 +81,7 @@ export class RecordTimes {
     if (writers === undefined && isInOrder) open.maxMs = timeMs;
     else if (writers !== undefined && (isInOrder || offset - open.from < TIME_BLOCK_RECORDS)) {
       open.isSorted = isInOrder;
-      cover(open, timeMs, timeMs);
+      if (!moveEdge(open, timeMs)) cover(open, timeMs, timeMs);
     } else {
       times.closed.push(close(open));
       times.open = spanOf(offset, timeMs);
@@ -139,6 +139,24 @@ export class RecordTimes {
   }
 }
 
+/** The usual case of `cover`, without its allocations: a time follows a covered one more closely than any hole is long. */
+function moveEdge(span: OpenSpan, timeMs: number): boolean {
+  const { holes } = span;
+  if (holes?.length !== 2 * TIME_HOLES_MAX) return false;
+  const shortestMs = lengthAt(holes, shortestAt(holes));
+  if (timeMs >= span.maxMs && timeMs - span.maxMs <= shortestMs) {
+    span.maxMs = timeMs;
+    return true;
+  }
+  for (let at = 0; at < holes.length; at += 2) {
+    const stepMs = timeMs - (holes[at] as number);
+    if (stepMs < 0 || stepMs > shortestMs || stepMs >= lengthAt(holes, at)) continue;
+    holes[at] = timeMs;
+    return true;
+  }
+  return false;
+}
+
 /** Adds the times from `lowMs` to `highMs` to a span. Beyond TIME_HOLES_MAX, its shortest hole is filled. */
 function cover(span: OpenSpan, lowMs: number, highMs: number): void {
   if (lowMs < span.minMs) [span.holes, span.minMs] = [[lowMs, span.minMs, ...(span.holes ?? [])], lowMs];
@@ -158,11 +176,14 @@ function cover(span: OpenSpan, lowMs: number, highMs: number): void {
     holes.splice(at, 2, ...parts);
   }
   if (holes.length === 0) delete span.holes;
-  if (holes.length <= 2 * TIME_HOLES_MAX) return;
+  if (holes.length > 2 * TIME_HOLES_MAX) holes.splice(shortestAt(holes), 2);
+}
+
+function shortestAt(holes: readonly number[]): number {
   let shortest = 0;
   for (let at = 2; at < holes.length; at += 2)
     if (lengthAt(holes, at) <= lengthAt(holes, shortest)) shortest = at;
-  holes.splice(shortest, 2);
+  return shortest;
 }
 
 const lengthAt = (holes: readonly number[], at: number): number =>

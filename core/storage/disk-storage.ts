@@ -225,10 +225,7 @@ class DiskStorage implements Storage, OwnFiles {
     this.#records.apply(effects, { isNewEntry: index > this.#recoveredIndex });
   }
 
-  readRecords(
-    id: number,
-    range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-  ): Promise<RecordPage> {
+  readRecords(id: number, range: Parameters<Storage['readRecords']>[1]): Promise<RecordPage> {
     return this.#records.read(id, range);
   }
 

@@ -269,12 +269,19 @@ export interface Storage {
    * Includes everything given to applyFiles before. If no records are in the range, the result is empty. The records
    * share their buffers only with each other, so the caller may `discard` them all after use.
    *
+   * With `only`, which ascends from `from`, the result has only the records at those offsets.
+   *
    * @throws DamagedRecordsError if the first record is damaged. A later one only ends the page.
    * @throws RangeError if no log has this id, or if `from` is below the log's first record
    */
   readRecords(
     id: number,
-    range: { readonly from: number; readonly to: number; readonly bytesMax: number },
+    range: {
+      readonly from: number;
+      readonly to: number;
+      readonly bytesMax: number;
+      readonly only?: readonly number[] | undefined;
+    },
   ): Promise<RecordPage>;
   /** Reads only the times of records [from, to), which must exist and have one. Throws like `readRecords`. */
   readTimes(id: number, range: { readonly from: number; readonly to: number }): Promise<readonly number[]>;

@@ -38,3 +38,25 @@ test('any flipped bit in a time is found by a read', async (t) => {
     });
   }
 });
+
+test('a read of some offsets spans files and memory, and ends only at damage to one of them', async (t) => {
+  const { fileSystem, storage, model } = await newStorage();
+  storage.applyFiles([model.create(1, 'a', 0), ...[...'abcdef'].map((text) => model.append(1, text))]);
+  await save(storage, model, 1);
+  await storage.close();
+  const disk = fileSystem.reboot();
+  disk.put(`${DIRECTORY}/store/1-1.data`, Buffer.from('abc?ef'));
+  const reopened = await openOn(disk);
+  reopened.applyFiles([model.append(1, 'g'), model.append(1, 'h')]);
+  const read = async (only: number[], bytesMax = 9): Promise<string> => {
+    const { records, times } = await reopened.readRecords(1, { from: only[0]!, to: 8, bytesMax, only });
+    t.is(times.length, records.length);
+    return Buffer.concat(records).toString();
+  };
+  t.deepEqual(await Promise.all([read([0, 2, 5, 7]), read([0, 2, 5], 2), read([1, 3, 5])]), [
+    'acfh',
+    'ac',
+    'b',
+  ]);
+  await t.throwsAsync(read([3, 5]), { instanceOf: DamageError });
+});

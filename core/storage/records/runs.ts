@@ -88,12 +88,15 @@ export class Entries {
   /** The times of those of the first `count` records that have one. */
   times(count: number): number[] {
     const times: number[] = [];
-    for (let index = 0; index < count; index++) {
-      if (!this.#hasTime(index)) continue;
-      const at = this.offsetOf(index) + INDEX_ENTRY_BYTES;
-      times.push(this.#view.getUint32(at, true) + this.#view.getUint16(at + 4, true) * 0x1_0000_0000);
-    }
+    for (let index = 0; index < count; index++) this.addTime(index, times);
     return times;
+  }
+
+  /** Appends a record's time to a list, if it has one. */
+  addTime(index: number, times: number[]): void {
+    if (!this.#hasTime(index)) return;
+    const at = this.offsetOf(index) + INDEX_ENTRY_BYTES;
+    times.push(this.#view.getUint32(at, true) + this.#view.getUint16(at + 4, true) * 0x1_0000_0000);
   }
 
   /**
@@ -206,6 +209,43 @@ export async function readRun(
   const mismatch = new DamageError(`record ${from} does not match its checksum`, path, at);
   const cause = gap !== null && data.length < entries.startOf(1) ? gap.error : mismatch;
   throw damaged(cause, from, countLeading(count, isDamaged));
+}
+
+/**
+ * Like `readRun`, but verifies and returns only the records at `ordinals`, which ascend from the start of the range.
+ * `bytesMax` includes the records between them.
+ */
+export async function readScattered(
+  files: FileSource,
+  segment: Segment,
+  range: Ordinals & { readonly bytesMax: number },
+  ordinals: readonly number[],
+): Promise<RecordPage> {
+  const entries = await readEntries(files, segment, range);
+  const base = segment.base as Position;
+  const bytesMax = Math.min(range.bytesMax, FILE_CHUNK_BYTES);
+  const indexAt = (at: number): number => (ordinals[at] as number) - range.from;
+  let end = 0;
+  const count = countLeading(ordinals.length, (at) => {
+    const index = indexAt(at);
+    if (index >= entries.count || !entries.isPlausible(index, base) || entries.startOf(index) < end)
+      return false;
+    if (at > 0 && entries.startOf(index + 1) > bytesMax) return false;
+    end = entries.startOf(index + 1);
+    return true;
+  });
+  const [records, times]: [Uint8Array[], number[]] = [[], []];
+  const data =
+    count === 0
+      ? null
+      : (await readPart(files, dataPath(segment), entries.before.bytes - base.bytes, end)).bytes;
+  for (let at = 0; at < count && data !== null && entries.continuesChain(indexAt(at), data); at++) {
+    records.push(data.subarray(entries.startOf(indexAt(at)), entries.startOf(indexAt(at) + 1)));
+    entries.addTime(indexAt(at), times);
+  }
+  if (records.length > 0) return { records, times };
+  // This names the damage.
+  return pageOfRun(await readRun(files, segment, { ...range, to: range.from + 1 }), segment.timing);
 }
 
 /**

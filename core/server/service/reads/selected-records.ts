@@ -1,5 +1,5 @@
 /**
- * Reads the records at given offsets as one page. Neighbouring ones are read together with the records between them.
+ * Reads the records at given offsets as one page. Neighbouring ones are fetched with one read.
  *
  * Invariants:
  * - The page has the first of the offsets, and omits only the last ones.
@@ -9,7 +9,7 @@
 import { critical } from '../../../base/assert.ts';
 import { DamagedRecordsError } from '../../../base/errors.ts';
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../../../base/limits.ts';
-import { type RecordPage, timeAt } from '../../../base/record-page.ts';
+import type { RecordPage } from '../../../base/record-page.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 
@@ -22,6 +22,8 @@ const INDEX_BYTES_PER_RECORD = 32;
 /** One read is for this share of a page, so that slightly larger records than usual still fit. */
 const READ_SHARE = 0.9;
 
+const NO_RECORDS: RecordPage = { records: [], times: [] };
+
 /** `offsets` ascend or descend. The page is in ascending order. */
 export async function readSelected(
   storage: Pick<Storage, 'readRecords'>,
@@ -29,56 +31,52 @@ export async function readSelected(
   offsets: readonly number[],
 ): Promise<RecordPage> {
   const recordBytes = log.bytes / log.count;
-  const records: Uint8Array[] = [];
-  const times: number[] = [];
-  let [pageBytes, readBytes, isFull] = [0, 0, false];
+  const isReverse = (offsets[1] ?? Number.POSITIVE_INFINITY) < (offsets[0] ?? 0);
+  const pages: RecordPage[] = [];
+  let [count, remainingBytes, readBytes] = [0, PAGE_BYTES_MAX, 0];
   let spreadMax = Math.min(PAGE_RECORDS_MAX, Math.ceil((READ_SHARE * PAGE_BYTES_MAX) / recordBytes));
-  for (let reads = 0; !isFull && records.length < offsets.length; reads++) {
-    if (records.length > 0 && (reads >= READS_MAX || readBytes >= READ_BYTES_MAX)) break;
-    const first = offsets[records.length] as number;
-    const fittingCount = Math.ceil((PAGE_BYTES_MAX - pageBytes) / recordBytes);
-    const last = endOfGroup(
-      offsets.slice(records.length, records.length + fittingCount),
+  for (let reads = 0; count < offsets.length; reads++) {
+    if (count > 0 && (reads >= READS_MAX || readBytes >= READ_BYTES_MAX || remainingBytes < recordBytes))
+      break;
+    const group = firstGroup(
+      offsets.slice(count, count + Math.ceil(remainingBytes / recordBytes)),
       spreadMax,
       recordBytes,
     );
-    const range = { from: Math.min(first, last), to: Math.max(first, last) + 1, bytesMax: PAGE_BYTES_MAX };
+    if (isReverse) group.reverse();
+    const [from, to] = [group[0] as number, (group.at(-1) as number) + 1];
+    const range = { from, to, bytesMax: remainingBytes, only: group.length < to - from ? group : undefined };
     const page = await critical(() => storage.readRecords(log.id, range)).catch((error: unknown) => {
-      if (error instanceof DamagedRecordsError && (range.from < first || records.length > 0)) return null;
+      if (error instanceof DamagedRecordsError && (count > 0 || (isReverse && group.length > 1)))
+        return NO_RECORDS;
       throw error;
     });
-    if (page === null && range.from === first) break;
+    readBytes += (to - from) * recordBytes;
     // A read ends early at large or damaged records. In reverse, it then lacks the record that is needed first.
-    if (page === null || first - range.from >= page.records.length) {
-      spreadMax = Math.ceil((range.to - range.from) / 2);
+    if (isReverse && page.records.length < group.length && group.length > 1) {
+      spreadMax = Math.ceil((to - from) / 2);
       continue;
     }
-    readBytes += page.records.length * recordBytes;
-    while (!isFull && records.length < offsets.length) {
-      const index = (offsets[records.length] as number) - range.from;
-      if (index < 0 || index >= page.records.length) break;
-      const data = page.records[index] as Uint8Array;
-      const fits = records.length === 0 || pageBytes + data.length <= PAGE_BYTES_MAX;
-      pageBytes += data.length;
-      isFull = pageBytes + recordBytes > PAGE_BYTES_MAX;
-      if (!fits) break;
-      records.push(data);
-      const timeMs = timeAt(page, index);
-      if (timeMs !== undefined) times.push(timeMs);
-    }
+    remainingBytes -= page.records.reduce((sum, { length }) => sum + length, 0);
+    if (page.records.length === 0 || (count > 0 && remainingBytes < 0)) break;
+    pages.push(page);
+    count += page.records.length;
   }
-  const isReverse = (offsets[1] ?? Number.POSITIVE_INFINITY) < (offsets[0] ?? 0);
-  return isReverse ? { records: records.reverse(), times: times.reverse() } : { records, times };
+  if (isReverse) pages.reverse();
+  return {
+    records: NO_RECORDS.records.concat(...pages.map(({ records }) => records)),
+    times: NO_RECORDS.times.concat(...pages.map(({ times }) => times)),
+  };
 }
 
-/** The last offset that is read together with the first. */
-function endOfGroup(offsets: readonly number[], spreadMax: number, recordBytes: number): number {
+/** The first offsets, as far as they are read together. */
+function firstGroup(offsets: readonly number[], spreadMax: number, recordBytes: number): number[] {
   const stepMax = 1 + SKIPPED_BYTES_MAX / (recordBytes + INDEX_BYTES_PER_RECORD);
-  const first = offsets[0] as number;
-  let last = first;
-  for (const offset of offsets) {
-    if (Math.abs(offset - last) > stepMax || Math.abs(offset - first) >= spreadMax) break;
-    last = offset;
-  }
-  return last;
+  const [first = 0] = offsets;
+  const end = offsets.findIndex(
+    (offset, at) =>
+      Math.abs(offset - first) >= spreadMax ||
+      (at > 0 && Math.abs(offset - (offsets[at - 1] as number)) > stepMax),
+  );
+  return offsets.slice(0, end < 0 ? undefined : end);
 }
