@@ -7,7 +7,7 @@ import test from 'ava';
 import { ROOT, readText } from '../../docs/tools/files.ts';
 import { buildSite, serveSite } from '../../docs/tools/site/site.ts';
 import { SCENES } from '../../web/playground/scenes/scenes.ts';
-import { openBrowser } from '../support/browser.ts';
+import { artifactPath, openBrowser } from '../support/browser.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
 /** Checks links to pages, anchors and playground scenes, and pictures. */
@@ -48,6 +48,17 @@ test('the site has no dead link, needs no other host, draws its diagrams, and it
     await page.getByRole('searchbox').fill(question);
     await page.locator(`.results li:first-child a[href*="${path}.html"]`).waitFor();
   }
+  await page.getByRole('searchbox').fill('disk full');
+  await page.locator('.results a[href*="runbook.html#bramblestoragenearlyfull"]').waitFor();
+  const links: string[] = await page.evaluate(
+    "[...document.querySelectorAll('a.result')].map(({ href }) => href)",
+  );
+  t.regex(
+    links.find((link) => /runbook|internals/.test(link))!,
+    /runbook/,
+    'a task comes before the internals',
+  );
+  await page.screenshot({ path: artifactPath('manual-search.png') });
   await page.getByRole('searchbox').fill('waiter-not-heard');
   await page.locator('.results li:first-child a[href*="waiter-not-heard"]').waitFor();
   await page.locator('a.result').first().click();

@@ -67,9 +67,23 @@ function drawDiagrams(markdown: MarkdownRenderer): void {
   };
 }
 
+/** Splits names such as `BrambleDiskStalled` too, so that an alert's section is found by its words. */
+function tokenize(text: string, field?: string): string[] {
+  const words = text.split(/[\p{Z}\p{P}\n\r]+/u);
+  // A query has no field. Its words must all match, so they stay whole.
+  if (field === undefined) return words;
+  return words.flatMap((word) => [...new Set([word, ...word.split(/(?<=[a-z])(?=[A-Z])/)])]);
+}
+
+/** Ranks the pages about a reader's tasks first, and those for contributors last. */
+function boostDocument(id: string): number {
+  if (/^\/(docs\/internals\/|CHANGELOG|CONTRIBUTING)/.test(id)) return 0.2;
+  return /^\/docs\/(operations|recipes)\//.test(id) ? 1.5 : 1;
+}
+
 /**
- * Drops the words that only make a query a question, since a result must have all words. VitePress sends this
- * function's text to the browser, so it cannot refer to anything else.
+ * Drops the words that only make a query a question, since a result must have all words. VitePress sends the
+ * text of these three functions to the browser, so they cannot refer to anything else.
  */
 function processTerm(term: string): string | null {
   const filler =
@@ -112,7 +126,10 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
-        miniSearch: { options: { processTerm }, searchOptions: { combineWith: 'AND' } },
+        miniSearch: {
+          options: { tokenize, processTerm },
+          searchOptions: { combineWith: 'AND', boostDocument },
+        },
       },
     },
   },
