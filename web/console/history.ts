@@ -13,7 +13,7 @@ const SAMPLE_INTERVAL_MS_MIN = 900;
 /** If no server has responded for this long, the commit rate is assumed to be zero. */
 const REPORT_AGE_MS_MAX = 2_000;
 /** After a gap this long between views, the commit rate is unknown. */
-const VIEW_GAP_MS = 5_000;
+export const VIEW_GAP_MS = 5_000;
 /** Rejections closer together than this are merged into one timeline bar. */
 const MERGE_WINDOW_MS = 1_500;
 

@@ -96,6 +96,7 @@ byId('flip').addEventListener('click', async () => {
   const node = target?.type === 'server' ? target.node : (view?.leader ?? view?.node ?? '');
   const isDone = await faultForm.attempt({
     act: (agentToken) => flipBit(node, agentToken),
+    progressMessage: 'Waiting for the servers to check their disks, which finds the flipped bit.',
     successMessage: `Flipped a bit in a record on ${node}’s disk. The events show its repair.`,
   });
   if (!isDone) sheet.open(byId('flip'));

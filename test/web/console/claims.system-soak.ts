@@ -1,12 +1,13 @@
 // The console says only what it has seen. A fake agent supplies each state.
 
 import test, { type ExecutionContext } from 'ava';
-import { artifactPath, openBrowser } from '../../support/browser.ts';
+import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { shared } from '../../support/processes.ts';
 import { crowdedView, LONG_NAME, NO_RECIPES, RESPONSES } from './crowded-cluster.ts';
 import { button, link, openPage, row, visit } from './data-lab.ts';
 import { type FakeAgentOptions, startFakeAgent } from './fake-agent.ts';
+import { hasGap } from './plot-ink.ts';
 
 const browser = shared(test, (scope) => openBrowser(scope));
 const HEALTHY = crowdedView({ faults: [], problems: [] });
@@ -39,6 +40,14 @@ test.serial(
     await page.screenshot({ path: artifactPath('claims-cluster.png') });
   },
 );
+
+test.serial('a chart draws no line through the time in which its agent was away', async (t) => {
+  const sample = { leader: 'n2', committedPerSecond: 33, requestMs: 2, commitIndex: 1 };
+  const history = Array.from({ length: 50 }, (_, at) => ({ ...sample, clockMs: (at - 50) * 1_000 }));
+  const { page } = await open(t, 'nodes', { history: history.toSpliced(20, 10) });
+  await t.notThrowsAsync(holds(page, hasGap('.charts')));
+  await page.screenshot({ path: artifactPath('claims-chart.png'), fullPage: true });
+});
 
 test.serial('no row is ok under the headline “No leader”', async (t) => {
   const { agent, page } = await open(t, 'services');

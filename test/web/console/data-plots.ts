@@ -5,6 +5,7 @@ import type { ExecutionContext, TestFn } from 'ava';
 import type { Page } from 'playwright-core';
 import { artifactPath, holds } from '../../support/browser.ts';
 import { button, type DataLab, type Device, usabilityProblems, visit } from './data-lab.ts';
+import { hasGap } from './plot-ink.ts';
 
 const MINUTE_MS = 60_000;
 /** The browser and this process have the same time zone. */
@@ -26,15 +27,6 @@ const openLog = (t: ExecutionContext, lab: DataLab, log: string, device: Device 
     device === 'phone' ? 'dark' : 'light',
   );
 
-/** True if the line leaves a part of the plot's middle empty, and has ink on both sides of that. */
-const HAS_GAP = `((canvas) => {
-  const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
-  const columns = new Array(canvas.width).fill(' ');
-  for (let at = 0; at < data.length; at += 4)
-    if (data[at + 3] > 200 && data[at + 1] > data[at] + 30) columns[(at / 4) % canvas.width] = '#';
-  return /^ *#{20,} {10,}#{20,} *$/.test(columns.join(''));
-})(document.querySelector('.time-plot canvas'))`;
-
 async function plots(t: ExecutionContext, lab: DataLab): Promise<void> {
   const { client } = lab;
   const minutes = Array.from({ length: 10_000 }, (_, at) => at).toSpliced(4_000, 1_000);
@@ -53,7 +45,7 @@ async function plots(t: ExecutionContext, lab: DataLab): Promise<void> {
     const page = await openLog(t, lab, 'weather', device);
     await fact(page, 'Readings').getByText('9,000').waitFor();
     t.regex(await fact(page, 'Highest').innerText(), /^99\.5 2025-06-06 09:37:00$/);
-    await holds(page, HAS_GAP);
+    await holds(page, hasGap('.time-plot'));
     await page.screenshot({ path: artifactPath(`plot-${device}.png`), fullPage: device === 'phone' });
     t.deepEqual(await usabilityProblems(page), []);
     await page.close();

@@ -82,6 +82,8 @@ function chips<Value extends string | number>(
 export interface AuthorizedAction {
   act(token: string): Promise<ApiResult>;
   readonly successMessage: string;
+  /** Says what takes the time, if the response is slow by nature. */
+  readonly progressMessage?: string;
   /** The requested fault kind. */
   readonly kind?: FaultKind;
 }
@@ -372,7 +374,10 @@ export class FaultForm {
     clearTimeout(this.#messageTimer);
     this.#form.classList.remove('refused');
     this.#render('');
-    const progressTimer = setTimeout(() => this.#render(PROGRESS_MESSAGE), PROGRESS_DELAY_MS);
+    const progressTimer = setTimeout(
+      () => this.#render(action.progressMessage ?? PROGRESS_MESSAGE),
+      PROGRESS_DELAY_MS,
+    );
     const result = await action.act(this.#token);
     clearTimeout(progressTimer);
     this.#isBusy = false;

@@ -2,6 +2,7 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
+import { VIEW_GAP_MS } from '../history.ts';
 import { roundStep } from './scale.ts';
 
 /** Seconds from now, and the value; null if it is unknown. */
@@ -46,6 +47,13 @@ export function usePlot(options: Omit<uPlot.Options, 'width' | 'height'>) {
 const describeAgo = (seconds: number): string =>
   seconds < 120 ? `${seconds} s ago` : `${seconds / 60} min ago`;
 
+/** Interrupts the line where the agent was away, because the value may have been anything meanwhile. */
+const withGaps = (points: readonly Point[]): Point[] =>
+  points.flatMap((point, at): Point[] => {
+    const [previous] = points[at - 1] ?? point;
+    return point[0] - previous > VIEW_GAP_MS / 1_000 ? [[previous + 1, null], point] : [point];
+  });
+
 /** `gutter` is the width of the value axis. */
 export function LineChart(props: Readonly<{ points: readonly Point[]; seconds: number; gutter: number }>) {
   const { points, seconds, gutter } = props;
@@ -75,10 +83,8 @@ export function LineChart(props: Readonly<{ points: readonly Point[]; seconds: n
   });
   useEffect(() => {
     // uPlot hangs on a single data point, so add a null point to the left of the visible range.
-    plot.current?.setData([
-      [-2 * seconds, ...points.map(([at]) => at)],
-      [null, ...points.map(([, value]) => value)],
-    ]);
+    const drawn: Point[] = [[-2 * seconds, null], ...withGaps(points)];
+    plot.current?.setData([drawn.map(([at]) => at), drawn.map(([, value]) => value)]);
   }, [points]);
   return <div class="plot" ref={host} aria-hidden="true" />;
 }
