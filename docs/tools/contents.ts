@@ -1,7 +1,7 @@
 /** The manual's table of contents, from the pages in docs/. The index page and the site's sidebar both show it. */
 
 import { globSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, posix } from 'node:path';
 import { ROOT, readText } from './files.ts';
 import { blocks } from './markdown.ts';
 
@@ -10,70 +10,84 @@ export interface Chapter {
   readonly pages: readonly { readonly title: string; readonly path: string }[];
 }
 
-/** The pages about services, from several folders, in the order in which an owner needs them. */
-const SERVICE_PAGES = [
-  'docs/recipes/adopt-service.md',
-  'docs/recipes/common-services.md',
-  'docs/recipes/service-groups.md',
-  'docs/recipes/container-service.md',
-  'docs/recipes/failover-service.md',
-  'docs/recipes/virtual-ip.md',
-  'docs/operations/services.md',
-  'docs/recipes/maintain-service.md',
-  'docs/recipes/recover-service.md',
-  'docs/recipes/earlier-files.md',
-  'docs/concepts/services.md',
-  'docs/concepts/service-files.md',
-  'docs/reference/service-units.md',
-];
-
-/** `leadingPages` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
-const CHAPTERS = [
-  { title: 'Start', files: '*.md', leadingPages: 'tutorial getting-started install how-it-works' },
-  { title: 'Services', paths: SERVICE_PAGES },
-  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value' },
+/**
+ * In the order in which an owner needs them. Each line of `pages` is a folder of docs/ and pages in it. A chapter also
+ * gets the pages in its `others` that no chapter names, alphabetically.
+ */
+const CHAPTERS: readonly { title: string; pages: readonly string[]; others?: string }[] = [
+  { title: 'Start', pages: ['. tutorial getting-started install how-it-works'], others: '.' },
+  {
+    title: 'Set up a cluster',
+    pages: [
+      'operations raspberry-pi flashing firewall security gateway ansible-collection docker kubernetes cluster',
+    ],
+  },
+  {
+    title: 'Services',
+    pages: [
+      'recipes adopt-service common-services container-service failover-service virtual-ip service-groups',
+      'operations services',
+      'recipes maintain-service',
+      'concepts services',
+    ],
+  },
+  {
+    title: 'Look after the cluster',
+    pages: ['operations status alerting backup-restore monitoring console reboot upgrade'],
+    others: 'operations',
+  },
+  {
+    title: 'When something is wrong',
+    pages: [
+      'operations troubleshooting runbook',
+      'recipes recover-service earlier-files',
+      'operations replace-node new-addresses',
+    ],
+  },
   {
     title: 'Recipes',
-    files: 'recipes/*.md',
-    leadingPages:
-      'dns-filter health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer reading-in-grafana running testing',
+    pages: [
+      'recipes dns-filter health-checks cron-once work-queue config-reload leader-election service-discovery',
+      'recipes semaphore log-consumer reading-in-grafana running testing',
+    ],
+    others: 'recipes',
   },
-  {
-    title: 'Operations',
-    files: 'operations/*.md',
-    leadingPages:
-      'raspberry-pi flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
-  },
+  { title: 'Concepts', pages: ['concepts guarantees locks logs key-value'], others: 'concepts' },
   {
     title: 'Reference',
-    files: 'reference/*.md',
-    leadingPages: 'library python http cli configuration errors limits',
+    pages: [
+      'reference library python http cli configuration errors limits service-rules service-units states',
+    ],
+    others: 'reference',
   },
-  { title: 'Teaching', files: 'teaching/*.md', leadingPages: 'lab faults' },
+  { title: 'Teaching', pages: ['teaching lab faults'], others: 'teaching' },
   {
     title: 'Internals',
-    files: 'internals/*.md',
-    leadingPages: 'design architecture protocol timing storage testing',
+    pages: ['internals design architecture protocol timing storage testing'],
+    others: 'internals',
   },
 ];
 
-function pathsOf(files: string, leadingPages: string): string[] {
-  const order = leadingPages.split(' ');
-  const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
-  return globSync(`docs/${files}`, { cwd: ROOT })
-    .filter((path) => path !== 'docs/README.md' && !SERVICE_PAGES.includes(path))
-    .sort()
-    .sort((left, right) => rank(left) - rank(right));
+function pathsOf(line: string): string[] {
+  const [folder = '', ...names] = line.split(' ');
+  return names.map((name) => posix.join('docs', folder, `${name}.md`));
+}
+
+function unnamedIn(folder: string): string[] {
+  const named = ['docs/README.md', ...CHAPTERS.flatMap(({ pages }) => pages.flatMap(pathsOf))];
+  return globSync(posix.join('docs', folder, '*.md'), { cwd: ROOT })
+    .filter((path) => !named.includes(path))
+    .sort();
 }
 
 export function chapters(): Chapter[] {
-  return CHAPTERS.map((chapter) => ({
-    title: chapter.title,
-    pages: (chapter.paths ?? pathsOf(chapter.files, chapter.leadingPages)).map((path) => ({
+  return CHAPTERS.map(({ title, pages, others }) => ({
+    title,
+    pages: [...pages.flatMap(pathsOf), ...(others === undefined ? [] : unnamedIn(others))].map((path) => ({
       path,
       title: /^# (.*)/m.exec(readText(path))?.[1] ?? basename(path),
     })),
-  })).filter(({ pages }) => pages.length > 0);
+  }));
 }
 
 export function contentsList(): string {
