@@ -25,7 +25,7 @@ BrambleMajorityLost: |-
   | does not respond to SSH | Check its power supply, its cable and the switch. |
   | has a new IP address, for example from a new router | [Move it to that address](new-addresses.md), which keeps its data. |
   | runs, but its server does not | Read `journalctl -u bramble -n 100`, fix the cause, and run `sudo systemctl restart bramble`. |
-  | has lost its disk, and no majority has one | Follow [Disaster recovery](disaster-recovery.md). |
+  | has lost its disk, and no majority has one | Follow [Disaster recovery](backup-restore.md#disaster-recovery). |
 
 BrambleNoToleranceLeft: |-
   - **Means**: The cluster works, but one more failure will stop it.
@@ -206,7 +206,7 @@ BrambleServiceRescued: |-
   - **Do**: Bring back a majority, as for [BrambleMajorityLost](#bramblemajoritylost). The rescue then ends by itself, and its files are saved.
 
 BrambleServiceDown: |-
-  - **Means**: For example, a failover service runs nowhere or [fails at each start](../concepts/services.md#a-service-that-keeps-failing), its probe has never passed, its holder cannot leave a failing disk, or retention has removed records that a consumer had not processed.
+  - **Means**: For example, a failover service runs nowhere or [fails at each start](../reference/service-rules.md#a-service-that-keeps-failing), its probe has never passed, its holder cannot leave a failing disk, or retention has removed records that a consumer had not processed.
   - **Look at**: `bramble status` gives [the row's state](console.md#services) and its cause. For a failover service, `sudo journalctl -u bramble-failover@NAME` on the named node has its error.
   - **Do**: Follow the remedy that `bramble status` prints, or look up the state in [Troubleshooting](troubleshooting.md#services-and-virtual-addresses). The units keep retrying, so the service returns once the cause is gone.
 
@@ -216,14 +216,14 @@ BrambleServiceDegraded: |-
   - **Do**: Follow the remedy that `bramble status` prints, or look up the state in [Troubleshooting](troubleshooting.md#services-and-virtual-addresses). If the state is intended, as for a consumer that runs only at night, silence the alert for that `name` in Alertmanager.
 
 BrambleBackupTooOld: |-
-  - **Means**: The newest verified [backup](automatic-backups.md) is older than the [maximum age](automatic-backups.md#change-the-settings). The label `local` means that no node has stored one, and `remote` that none has copied one to the other machine.
+  - **Means**: The newest verified [backup](backup-restore.md#automatic-backups) is older than the [maximum age](backup-restore.md#change-the-settings). The label `local` means that no node has stored one, and `remote` that none has copied one to the other machine.
   - **Look at**: On a node, `journalctl -u bramble-backup` shows the last attempt. The usual causes are a full disk, a cluster without a leader, and a destination that refuses the SSH key.
   - **Do**: Fix the cause, and take a backup at once with `sudo systemctl start bramble-backup`.
 
 BrambleBackupNotCopied: |-
-  - **Means**: The only node that copied [backups](automatic-backups.md) to another machine has been replaced or removed, or takes no backups any more.
+  - **Means**: The only node that copied [backups](backup-restore.md#automatic-backups) to another machine has been replaced or removed, or takes no backups any more.
   - **Look at**: `bramble status` shows which node made the last copy, and when.
-  - **Do**: [Set up the copies](automatic-backups.md#copy-backups-to-another-machine) on one node. If you no longer want them, run `bramble auto-backup enable --no-copy` on any node.
+  - **Do**: [Set up the copies](backup-restore.md#copy-backups-to-another-machine) on one node. If you no longer want them, run `bramble auto-backup enable --no-copy` on any node.
 
 BrambleTwoClusters: |-
   - **Means**: A member or former member runs a second cluster, usually because it was switched off during a [restore](backup-restore.md#restore), or while an [emptied first server](cluster.md#replace-a-disk) founded a new cluster. Clients may reach either cluster, so a lock can have two holders, and a periodic job can run twice. A client that lists servers of both tries the other cluster whenever its leader stalls briefly. It then loses its locks, and its writes in flight have an unknown outcome.
