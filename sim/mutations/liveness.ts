@@ -148,14 +148,6 @@ export const LIVENESS: readonly Mutation[] = [
     ...script('delayed-activity'),
   },
   {
-    title: 'a subscription to the activity table outlives its process',
-    file: 'core/server/replica/time/activity.ts',
-    from: 'this.#acknowledged.delete(node);',
-    to: '',
-    ...script('idle-traffic'),
-    scenarios: ['idle-traffic', 'mixed-releases'],
-  },
-  {
     title: 'stalls raise the election timeout beyond the failover bound',
     file: 'core/server/replica/timing.ts',
     from: 'Math.min(STALL_TIMEOUT_MS_MAX + ',

@@ -189,7 +189,7 @@ export class Activity implements ActivityRecorder {
     this.#acknowledged.clear();
   }
 
-  /** A subscription ends with the follower's process. The next one may never acknowledge anything. */
+  /** A subscription ends with the follower's process. The next one has an empty table, and needs more than changes. */
   forget(node: string): void {
     this.#acknowledged.delete(node);
   }
