@@ -20,7 +20,7 @@ import {
   type SentFragment,
   type Transfer,
 } from './transfer.ts';
-import { DelayWindow, type Uplink } from './uplink.ts';
+import { DelayWindow, ProvenWindow, type Uplink } from './uplink.ts';
 
 const REORDERING_THRESHOLD = 3;
 /** The window exceeds the longest reordering by this factor, and by the granularity of timers. */
@@ -40,6 +40,7 @@ export class Flight {
   lastOrder = 0;
   readonly roundTrip = new SmoothedTime();
   readonly #delayWindow = new DelayWindow(FRAGMENT_WINDOW_START);
+  readonly #provenWindow = new ProvenWindow();
   readonly #baseline = new SmoothedTime();
   readonly #uplinkBaseline = new SmoothedTime();
   readonly #uplink: Uplink | undefined;
@@ -129,11 +130,17 @@ export class Flight {
     const newestSentOnce = newest?.original === null ? newest : null;
     if (newestSentOnce !== null) {
       const roundTripMs = nowMs - newestSentOnce.sentAt;
-      const { ahead, uplinkAhead } = arrived[0] as SentFragment;
+      const first = arrived[0] as SentFragment;
+      this.#provenWindow.record(arrived.length, nowMs - (first.original ?? first).sentAt, nowMs);
+      const provenSize = this.#provenWindow.sizeAt(roundTripMs, nowMs);
       this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
       this.roundTrip.sample(roundTripMs);
-      this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, count);
-      const sample = { baseline: this.#uplinkBaseline, roundTripMs, ahead: uplinkAhead };
+      this.#delayWindow.update(
+        { baseline: this.#baseline, ahead: first.ahead, roundTripMs, provenSize },
+        arrived.length,
+        count,
+      );
+      const sample = { baseline: this.#uplinkBaseline, ahead: first.uplinkAhead, roundTripMs, provenSize };
       this.#uplink?.acknowledged(newestSentOnce.uplinkOrder, sample);
       const arrival = { order: newestSentOnce.order, roundTripMs };
       if (arrival.order > overtaker.order) transfer.newestSentOnce = arrival;

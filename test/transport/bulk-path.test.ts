@@ -1,7 +1,7 @@
 // When fragments share datagrams that exceed the MTU.
 
 import test from 'ava';
-import { DATAGRAM_BYTES_MAX, RESEND_MIN_MS } from '#core/base/limits.ts';
+import { DATAGRAM_BYTES_MAX, RESEND_MIN_MS, SLOW_LINK_REMEMBERED_MS } from '#core/base/limits.ts';
 import { isLocalAddress } from '#core/node/local-network.ts';
 import { BULK_DATAGRAM_BYTES } from '#core/transport/bulk-path.ts';
 import { ethernet, RECORD_BYTES } from '../support/ip-fragments.ts';
@@ -96,6 +96,35 @@ test('Endpoint.send: falls back after one timeout if IP fragments stop arriving,
   clock.advance(2_000);
   send(20);
   t.true(send(10).datagrams <= 10 * 4);
+});
+
+test('Endpoint.send: a receiver that is busy for a moment keeps its large datagrams', (t) => {
+  const { send, client, server, clock, network } = ethernet({ seed: 5 });
+  send(100);
+  const { latencyMs } = network;
+  for (let stall = 0; stall < 5; stall++) {
+    const { fragmentsResent } = client.endpoint.counters;
+    // The receiver reads the record only just after the sender's timeout.
+    network.latencyMs = [RESEND_MIN_MS + 2, RESEND_MIN_MS + 2];
+    client.endpoint.send(server.address, new Uint8Array(RECORD_BYTES));
+    clock.advance(RESEND_MIN_MS - 1);
+    network.latencyMs = [3.1, 3.1];
+    clock.advance(2);
+    network.latencyMs = latencyMs;
+    clock.advance(SLOW_LINK_REMEMBERED_MS + 100);
+    t.true(client.endpoint.counters.fragmentsResent > fragmentsResent, 'the sender has timed out');
+    send(1);
+    t.true(send(10).datagrams <= 10 * 3, `after stall ${stall}`);
+  }
+});
+
+test('Endpoint.send: messages of two fragments time out only once if IP fragments stop arriving', (t) => {
+  const { send, path } = ethernet({ seed: 6 });
+  send(20);
+  path.dropsFragments = true;
+  let ms = 0;
+  for (let count = 0; count < 20; count++) ms += send(1, 2_000).ms;
+  t.true(ms < 2 * RESEND_MIN_MS, String(ms));
 });
 
 test('isLocalAddress: accepts this machine and its subnets, but no tunnel, distant address or name', (t) => {
