@@ -68,6 +68,11 @@ export class Flight {
     return this.#uplink !== undefined && this.count + 1 > this.#delayWindow.size;
   }
 
+  /** Whether the path has recently carried fragments at the rate of a fast link. */
+  isFast(nowMs: number): boolean {
+    return this.#provenWindow.sizeAt(0, nowMs) > 0;
+  }
+
   /** The share of the round trip that fragments spend in queues. */
   get queueShare(): number {
     const { meanMs } = this.roundTrip;
