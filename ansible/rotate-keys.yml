@@ -42,6 +42,6 @@
   gather_facts: false
   tasks:
     - name: Print the instructions
-      ansible.builtin.debug:
-        msg: "{{ bramble_step.stdout_lines | default(['Check mode changes no keys.']) }}"
-      run_once: true
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: rotate-end

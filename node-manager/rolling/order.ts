@@ -22,7 +22,7 @@ export interface PlannedMove {
   readonly to: string;
 }
 
-type Row = Pick<ServiceRow, 'kind' | 'name' | 'on' | 'standbys'> & { readonly with?: string };
+type Row = Pick<ServiceRow, 'kind' | 'name' | 'on' | 'standbys' | 'with'>;
 
 /** A group moves as one, by its first service, and to a node that is ready for all its members if there is any. */
 export function placementsOf(rows: readonly Row[]): Placement[] {

@@ -129,6 +129,7 @@ step(
       if (run !== 1) continue;
       t.regex(output, /Wi-Fi password/);
       newLine = `restrict,command="internal-sftp" ${read('backup-ssh.next.key.pub')}`;
+      t.true(output.includes(newLine), 'the line can be copied');
     }
   },
 );
