@@ -155,6 +155,22 @@ test.serial(
   },
 );
 
+test.serial('one delayed link is one problem', async (t) => {
+  const page = await open(t, 'services');
+  await changeFaults('POST', { kind: 'delay', node: 'n1', peer: 'n3', delayMs: 100, ttlSeconds: 600 });
+  const slow = page
+    .getByRole('region', { name: 'Problems' })
+    .getByRole('listitem')
+    .filter({ hasText: 'is slow' });
+  await eventually(
+    async () =>
+      /^warning The link between n1 and n3 is slow[^|]*$/.test((await slow.allTextContents()).join('|')),
+    'only that link is named',
+  );
+  await picture(page, 'slow-link');
+  t.pass();
+});
+
 test.serial('the lab reports the stall after two servers are killed by hand', async (t) => {
   const page = await open(t);
   for (const { pid } of site().lab.servers.slice(1)) process.kill(pid, 'SIGKILL');
@@ -168,7 +184,7 @@ test.serial('the lab reports the stall after two servers are killed by hand', as
   t.pass();
 });
 
-// The repairs remain as warnings, so this test comes last.
+// The repairs remain as warnings, so no test that needs healthy nodes follows.
 test.serial('a flipped bit is repaired, which the page shows without moving its buttons', async (t) => {
   const page = await open(t);
   await page
@@ -184,4 +200,22 @@ test.serial('a flipped bit is repaired, which the page shows without moving its 
     t.true(await page.locator('#attention').isHidden());
   }
   await picture(page, 'flipped-bit');
+});
+
+// The lab's history lacks this test's holder, so its verdicts mean nothing afterwards.
+test.serial('no holder is paused after the page has reported that none was', async (t) => {
+  const page = await open(t);
+  const name = 'lab-1-ledger';
+  const queue = page.locator('#lock-list > ul > li').filter({ hasText: name });
+  const lock = await site().client.lock(name, { ttlMs: 120_000 });
+  await queue.getByRole('button', { name: 'Pause the holder', disabled: false }).click();
+  await page.locator('#answer').getByText('No holder has been paused').waitFor();
+  await picture(page, 'not-paused');
+  await lock.release();
+  await queue.getByRole('button', { name: 'Pause the holder', disabled: false }).waitFor();
+  await queue
+    .locator('.holder')
+    .getByText(/lab client [1-6]/)
+    .waitFor();
+  t.is(await page.locator('#event-list').getByText(`"${name}" paused`).count(), 0);
 });
