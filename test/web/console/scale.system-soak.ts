@@ -90,9 +90,16 @@ test.serial('a year of readings is plotted with progress, and its one spike surv
   const page = await visit(t, shared(), lab.console, 'laptop');
   await openPage(page, 'Logs');
   const progress = page.getByRole('progressbar', { name: 'Progress' }).waitFor();
-  await step(t, page, click(page, 'link', 'year'), READINGS.toLocaleString('en'));
+  const values = page.getByRole('region', { name: 'Values' });
+  const plotted = values.getByText(READINGS.toLocaleString('en'), { exact: true });
+  await step(
+    t,
+    page,
+    click(page, 'link', 'year').then(() => plotted.waitFor()),
+    'Highest',
+  );
   await progress;
-  t.regex(await page.getByRole('region', { name: 'Values' }).innerText(), /Highest\s+99 /);
+  t.regex(await values.innerText(), /Highest\s+99 /);
   await page.screenshot({ path: artifactPath('plot-year.png') });
   await client.logs.delete('year');
 });
