@@ -245,9 +245,8 @@ export const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
 export const UPLINK_IDLE_MS = 200;
 /** A link that has delayed fragments gets no large datagrams for this long. */
 export const SLOW_LINK_REMEMBERED_MS = 1_000;
-/** For this long after a link has carried fragments quickly, a delay up to the maximum is attributed to a busy process. */
+/** A link that has carried fragments quickly gets large pages of records for this long. */
 export const FAST_LINK_REMEMBERED_MS = 1_000;
-export const BUSY_DELAY_MS_MAX = 4 * QUEUE_DELAY_MS;
 /** How much later than another a fragment may arrive, where no measurement applies. */
 export const REORDERING_DEFAULT_MS = RESEND_MIN_MS / 4;
 /** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
@@ -400,7 +399,7 @@ assert(3 * KEEP_ALIVE_MS <= SESSION_TIMEOUT_MS, 'a session must survive a lost k
 assert(2 * MEMBER_LIST_EVERY_MS < CLIENT_DORMANT_AFTER_MS, 'notices must reach an idle client');
 assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long polls of its own client');
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');
-assert(BUSY_DELAY_MS_MAX < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');
+assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');
 assert(SEARCH_AFTER_MS < ELECTION_TIMEOUT_FLOOR_MS, 'a client must be searching when an election ends');
 assert(RESEND_AFTER_IDLE_MS <= RESEND_INITIAL_MS, 'an idle client must retry no later than a new one');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');

@@ -9,8 +9,14 @@
  *   the reordering that the path has shown.
  */
 
-import { FRAGMENT_WINDOW_START, REORDERING_DEFAULT_MS } from '../base/limits.ts';
+import {
+  FAST_LINK_REMEMBERED_MS,
+  FRAGMENT_WINDOW_START,
+  QUEUE_DELAY_MS,
+  REORDERING_DEFAULT_MS,
+} from '../base/limits.ts';
 import { SmoothedTime } from '../base/smoothing.ts';
+import { FAST_LINK_FRAGMENTS } from './bulk-path.ts';
 import {
   ACKNOWLEDGED,
   type Arrival,
@@ -20,7 +26,7 @@ import {
   type SentFragment,
   type Transfer,
 } from './transfer.ts';
-import { DelayWindow, ProvenWindow, type Uplink } from './uplink.ts';
+import { DelayWindow, type Uplink } from './uplink.ts';
 
 const REORDERING_THRESHOLD = 3;
 /** The window exceeds the longest reordering by this factor, and by the granularity of timers. */
@@ -40,12 +46,12 @@ export class Flight {
   lastOrder = 0;
   readonly roundTrip = new SmoothedTime();
   readonly #delayWindow = new DelayWindow(FRAGMENT_WINDOW_START);
-  readonly #provenWindow = new ProvenWindow();
   readonly #baseline = new SmoothedTime();
   readonly #uplinkBaseline = new SmoothedTime();
   readonly #uplink: Uplink | undefined;
   /** The shortest round trip so far: the one with empty queues. */
   #minRoundTripMs = Number.POSITIVE_INFINITY;
+  #fastAt = Number.NEGATIVE_INFINITY;
   /** The latest transmission that has arrived. */
   #newest: Arrival = { order: 0, roundTripMs: 0 };
   /** The same among the fragments that were sent only once. */
@@ -70,7 +76,15 @@ export class Flight {
 
   /** Whether the path has recently carried fragments at the rate of a fast link. */
   isFast(nowMs: number): boolean {
-    return this.#provenWindow.sizeAt(0, nowMs) > 0;
+    return nowMs < this.#fastAt + FAST_LINK_REMEMBERED_MS;
+  }
+
+  /** A slow link may let a few fragments pass at once, so only an acknowledgement of many shows a rate. */
+  #recordRate(arrived: readonly SentFragment[], nowMs: number): void {
+    const [first] = arrived;
+    if (first === undefined || arrived.length < FRAGMENT_WINDOW_START) return;
+    const elapsedMs = nowMs - (first.original ?? first).sentAt;
+    if (arrived.length * QUEUE_DELAY_MS >= FAST_LINK_FRAGMENTS * elapsedMs) this.#fastAt = nowMs;
   }
 
   /** The share of the round trip that fragments spend in queues. */
@@ -135,17 +149,12 @@ export class Flight {
     const newestSentOnce = newest?.original === null ? newest : null;
     if (newestSentOnce !== null) {
       const roundTripMs = nowMs - newestSentOnce.sentAt;
-      const first = arrived[0] as SentFragment;
-      this.#provenWindow.record(arrived.length, nowMs - (first.original ?? first).sentAt, nowMs);
-      const provenSize = this.#provenWindow.sizeAt(roundTripMs, nowMs);
+      const { ahead, uplinkAhead } = arrived[0] as SentFragment;
       this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
       this.roundTrip.sample(roundTripMs);
-      this.#delayWindow.update(
-        { baseline: this.#baseline, ahead: first.ahead, roundTripMs, provenSize },
-        arrived.length,
-        count,
-      );
-      const sample = { baseline: this.#uplinkBaseline, ahead: first.uplinkAhead, roundTripMs, provenSize };
+      this.#recordRate(arrived, nowMs);
+      this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, count);
+      const sample = { baseline: this.#uplinkBaseline, roundTripMs, ahead: uplinkAhead };
       this.#uplink?.acknowledged(newestSentOnce.uplinkOrder, sample);
       const arrival = { order: newestSentOnce.order, roundTripMs };
       if (arrival.order > overtaker.order) transfer.newestSentOnce = arrival;

@@ -7,23 +7,12 @@
  * window full take turns. A remote that was not heard since the queue began may be dead, so its turn is one fragment.
  * Dead remotes may still fill the window, so one spare fragment may exceed it. That goes to a live remote that owes no
  * acknowledgement, and when no acknowledgement comes at all, to the latest remote that owes none.
- *
- * A busy process delays acknowledgements too. Smaller windows and datagrams would only add to its work, so a short delay
- * does not shrink a window that the path has just carried in time (`ProvenWindow`).
  */
 
 import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
 import type { SmoothedTime } from '../base/smoothing.ts';
-import {
-  BUSY_DELAY_MS_MAX,
-  FAST_LINK_REMEMBERED_MS,
-  QUEUE_DELAY_MS,
-  SLOW_LINK_REMEMBERED_MS,
-  TRICKLE_MS,
-  UPLINK_IDLE_MS,
-} from '../base/timeouts.ts';
-import { BULK_FRAGMENTS } from './bulk-path.ts';
+import { QUEUE_DELAY_MS, SLOW_LINK_REMEMBERED_MS, TRICKLE_MS, UPLINK_IDLE_MS } from '../base/timeouts.ts';
 
 export interface Flushable {
   flush(): void;
@@ -36,42 +25,12 @@ export interface DelaySample {
   readonly roundTripMs: number;
   /** How many fragments were ahead of the first one that it covers. */
   readonly ahead: number;
-  /** The delay does not shrink a window below this size. */
-  readonly provenSize?: number;
-}
-
-/** A link is fast if it carries this many fragments, or four large datagrams, within QUEUE_DELAY_MS. That is 50 Mbit/s. */
-export const FAST_LINK_FRAGMENTS = 4 * BULK_FRAGMENTS;
-
-/** How many fragments a fast path to one remote has recently carried within QUEUE_DELAY_MS. */
-export class ProvenWindow {
-  #size = 0;
-  #provenAt = Number.NEGATIVE_INFINITY;
-
-  /** Records that this many fragments were sent and acknowledged within `elapsedMs`. */
-  record(count: number, elapsedMs: number, nowMs: number): void {
-    // A slow link may let a few fragments pass at once.
-    if (count < FRAGMENT_WINDOW_START) return;
-    const size = (count * QUEUE_DELAY_MS) / Math.max(1, elapsedMs);
-    if (size < FAST_LINK_FRAGMENTS) return;
-    this.#size = Math.max(size, PROVEN_DECAY * this.sizeAt(0, nowMs));
-    this.#provenAt = nowMs;
-  }
-
-  /** Returns 0 if the proof is outdated, or the round trip so long that the link may have become slow. */
-  sizeAt(roundTripMs: number, nowMs: number): number {
-    return roundTripMs <= BUSY_DELAY_MS_MAX && nowMs < this.#provenAt + FAST_LINK_REMEMBERED_MS
-      ? this.#size
-      : 0;
-  }
 }
 
 /** If this many fragments change a long round trip by less than this, the path is clear, and the window grows faster. */
 const CLEAR_PATH_FRAGMENTS = FRAGMENT_WINDOW_START / 2;
 const CLEAR_PATH_MS = QUEUE_DELAY_MS / 10;
 const CLEAR_PATH_GAIN = 7;
-/** Each smaller proof shrinks the proven window by at most this factor. */
-const PROVEN_DECAY = 7 / 8;
 
 type SenderState = Readonly<Record<'window' | 'inFlight' | 'timeouts', number>>;
 
@@ -97,7 +56,7 @@ export class DelayWindow {
 
   /** In one round trip, the window at most halves or, unless the path is clear, doubles. */
   update(sample: DelaySample, arrivedCount: number, inFlightCount: number): void {
-    const { baseline, roundTripMs, ahead, provenSize = 0 } = sample;
+    const { baseline, roundTripMs, ahead } = sample;
     if (this.#isUnqueued(sample) || roundTripMs < (baseline.meanMs ?? 0) / 2) baseline.sample(roundTripMs);
     // Of many receivers, few are ever first in the queue. The others are taken to be as distant, if their time fits.
     const isAsDistant = Math.abs(roundTripMs - this.#distanceMs) < this.#distanceMs / 4;
@@ -113,8 +72,7 @@ export class DelayWindow {
       baseMs > QUEUE_DELAY_MS &&
       ahead >= CLEAR_PATH_FRAGMENTS &&
       Math.abs(roundTripMs - baseMs) < CLEAR_PATH_MS;
-    const sizeMin = Math.max(this.#sizeMin, Math.min(this.size, provenSize));
-    this.size = Math.max(sizeMin, this.size + (isClear ? CLEAR_PATH_GAIN : gain) * arrivedCount);
+    this.size = Math.max(this.#sizeMin, this.size + (isClear ? CLEAR_PATH_GAIN : gain) * arrivedCount);
   }
 }
 
