@@ -59,7 +59,7 @@ export const damage: Rule = ({ nodes }) => {
             {
               code: 'disk-repaired',
               node,
-              detail: `${countOf(repairs)}, the last ${compactDuration(repairedMsAgo)} ago`,
+              detail: `${countOf(repairs)}, the last ${compactDuration(Math.ceil(repairedMsAgo / 1_000) * 1_000)} ago`,
             } as const,
           ]
         : []),
