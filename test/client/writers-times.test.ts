@@ -59,6 +59,11 @@ test('every kind of append takes a time, which survives a restart from a snapsho
     t.is(await texts(a, 'a', { ...period, last: 3 }), '40 30 20');
     t.is(await texts(a, 'a', { ...period, last: 3, reverse: true }), '20 30 40');
     t.is(await texts(a, 'a', { from: 2, reverse: true }), '40 10 50');
+    const { records } = await a.read('a', { limit: 8 });
+    t.deepEqual(
+      records.map((record) => record.toJSON().time),
+      records.map(({ time }) => time?.toJSON()),
+    );
     t.like(await a.read('a', { from: 1, reverse: true }), { next: -1, count: 207 });
     t.like(await a.logs.list({ name: 'a', times: true }), [{ lastTime: new Date(PAST_MS + 99) }]);
   }));

@@ -36,13 +36,19 @@ export interface RecordJson {
   readonly time?: string;
 }
 
-let lastFormatted = { timeMs: Number.NaN, text: '' };
+const DAY_MS = 86_400_000;
+let lastDay = { startMs: Number.NaN, text: '' };
 
-/** Formatting costs as much as the rest of a small record, and the records of a batch share their time. */
-function formatTime(time: Date): string {
-  if (time.getTime() !== lastFormatted.timeMs)
-    lastFormatted = { timeMs: time.getTime(), text: time.toISOString() };
-  return lastFormatted.text;
+const twoDigits = (value: number): string => (value < 10 ? `0${value}` : `${value}`);
+
+/** The result of `toISOString`, which costs as much as the rest of a small record. Most records share their day. */
+function formatTime(timeMs: number): string {
+  const dayMs = timeMs % DAY_MS;
+  if (timeMs - dayMs !== lastDay.startMs)
+    lastDay = { startMs: timeMs - dayMs, text: new Date(timeMs).toISOString().slice(0, 11) };
+  const seconds = Math.floor(dayMs / 1_000);
+  const minute = `${twoDigits(Math.floor(seconds / 3_600))}:${twoDigits(Math.floor(seconds / 60) % 60)}`;
+  return `${lastDay.text}${minute}:${twoDigits(seconds % 60)}.${String(dayMs % 1_000).padStart(3, '0')}Z`;
 }
 
 /** One record of a log, as returned by `client.read` and `client.tail`. */
@@ -67,9 +73,13 @@ export class LogRecord {
    * an earlier time. Null for a record from before cluster version 6.
    */
   get time(): Date | null {
-    const { times, end } = this.#origin;
-    const timeMs = times[times.length - (end - this.offset)];
+    const timeMs = this.#timeMs;
     return timeMs === undefined ? null : new Date(timeMs);
+  }
+
+  get #timeMs(): number | undefined {
+    const { times, end } = this.#origin;
+    return times[times.length - (end - this.offset)];
   }
 
   /** The data as a string, or null if it is not UTF-8. */
@@ -86,8 +96,9 @@ export class LogRecord {
 
   /** Makes `JSON.stringify(record)` give the fields that `bramble read --json` prints. */
   toJSON(): RecordJson {
-    const { log, offset, text, time } = this;
-    const timeField = time === null ? null : { time: formatTime(time) };
+    const { log, offset, text } = this;
+    const timeMs = this.#timeMs;
+    const timeField = timeMs === undefined ? null : { time: formatTime(timeMs) };
     if (text !== null) return { log, offset, data: text, ...timeField };
     return { log, offset, data: this.data.toBase64(), encoding: 'base64', ...timeField };
   }
