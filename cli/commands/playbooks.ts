@@ -205,6 +205,9 @@ const MAY_STOP: Command = {
   },
 };
 
+/** The playbooks wait a minute for a plan. */
+const READ_ATTEMPTS_MAX = 4;
+
 const PLAN_ROLLING: Command = {
   ...CLIENT_COMMAND,
   words: ['plan-rolling'],
@@ -219,14 +222,18 @@ const PLAN_ROLLING: Command = {
     const { mayStop } = await import('../../node-manager/rolling/may-stop.ts');
     const { orderNodes, placementsOf, planMoves } = await import('../../node-manager/rolling/order.ts');
     const { serviceRows } = await import('../../service-manager/status/rows.ts');
-    const { readServiceFacts } = await import('../../service-manager/status/summary.ts');
+    const { describeMissing, readServiceFacts } = await import('../../service-manager/status/summary.ts');
     const pending = (context.positionals[0] as string).split(',');
     return withClient(context, async (client) => {
       const status = await client.status({ everyMember: true });
       const { leader, unhealthy } = mayStop(status, pending, null);
-      const placements = placementsOf(
-        serviceRows({ ...(await readServiceFacts(client, status)), isRollout: true }),
-      );
+      let facts = await readServiceFacts(client, status);
+      // A read that has timed out would look like a cluster without services.
+      for (let attempts = 1; attempts < READ_ATTEMPTS_MAX && describeMissing(facts) !== null; attempts++)
+        facts = await readServiceFacts(client, status);
+      const missing = describeMissing(facts);
+      if (missing !== null) context.output.message(missing);
+      const placements = placementsOf(serviceRows({ ...facts, isRollout: true }));
       const order = orderNodes(pending, { leader, unhealthy }, placements);
       await context.output.json({ leader, unhealthy, order, moves: planMoves(placements, pending) });
     });

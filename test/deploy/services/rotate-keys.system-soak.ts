@@ -40,6 +40,7 @@ step(
     t.deepEqual(
       holders.map(({ size }) => size),
       [2, 2, 2],
+      output.match(/^(?:ok|changed): .*\(item=pi\d\)$/gm)?.join('\n'),
     );
     t.is(new Set([...before, ...(await boots())]).size, 6);
     t.regex(output, /Transfer the leadership.*\n(FAILED - RETRYING.*\n)*changed/);
