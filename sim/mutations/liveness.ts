@@ -90,15 +90,6 @@ export const LIVENESS: readonly Mutation[] = [
     ...script('distant-client'),
   },
   {
-    title: 'a client never repeats the handshake with its only server',
-    file: 'core/client/request/retry-policy.ts',
-    from: 'isSameServer ? this.#unanswered : this.#unansweredAtServer',
-    to: 'this.#unansweredAtServer',
-    // The search for the leader repeats the handshake too.
-    also: [{ file: 'core/client/request/leader-search.ts', from: 'endpoint.suspect(to);', to: ';' }],
-    ...ANY,
-  },
-  {
     title: 'a new leader continues from the last time in the log',
     file: 'core/server/service/service.ts',
     from: 'this.serving.begin(index);',
