@@ -59,7 +59,10 @@ test('at the shared limit, the log with the most spans merges its two shortest, 
     [TIME_BLOCKS_MAX - 1, 1],
   );
   const merged = index.spans('large')[5]!;
-  t.deepEqual([5, 6, 7, 1e9, 1e9 + 5, 1e9 + 6].filter((ms) => covers(merged, ms)), [5, 6, 1e9 + 5, 1e9 + 6]);
+  t.deepEqual(
+    [5, 6, 7, 1e9, 1e9 + 5, 1e9 + 6].filter((ms) => covers(merged, ms)),
+    [5, 6, 1e9 + 5, 1e9 + 6],
+  );
   index.trim('large', 2 * TIME_BLOCK_RECORDS * 2);
   t.is(index.earlierMs('large'), 1e9 + 1);
 });
