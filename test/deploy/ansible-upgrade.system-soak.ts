@@ -229,6 +229,7 @@ test.serial(
     await deployment.succeed('rollback.yml');
     await cluster.settle();
     t.deepEqual(await running(), released);
+    t.deepEqual(await cluster.onAll('ls -d /var/cache/bramble*'), Array(3).fill('/var/cache/bramble\n'));
   },
 );
 

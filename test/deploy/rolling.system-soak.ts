@@ -1,7 +1,8 @@
 // How the playbooks use the program's decisions: the order of a rolling change, and whether a blank node joins. The program
 // is a stand-in, so the tasks change nothing on this machine. test/node-manager/rolling has the decisions themselves.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
@@ -91,6 +92,34 @@ test.serial(
     t.deepEqual((await run(t, 'echo broken', play('order'), vars)).said, IDS);
   },
 );
+
+test.serial('the program of an unpacked package decides, but only until it is removed', async (t) => {
+  const folder = temporaryFolder(t);
+  const content = join(folder, 'content');
+  for (const part of ['DEBIAN', 'usr/bin']) mkdirSync(join(content, part), { recursive: true, mode: 0o755 });
+  const control =
+    'Package: bramble\nVersion: 2.0.0\nArchitecture: arm64\nMaintainer: none\nDescription: none\n';
+  writeFileSync(join(content, 'DEBIAN/control'), control);
+  const plan = prints({ leader: 'pi1', unhealthy: [], order: ['pi3', 'pi2', 'pi1'] });
+  writeFileSync(join(content, 'usr/bin/bramble'), `#!/bin/sh\n${plan}\n`, { mode: 0o755 });
+  execFileSync('dpkg-deb', ['--build', content, join(folder, 'bramble_2.0.0_arm64.deb')]);
+  const vars = { bramble_trial: join(folder, 'trial-{{ inventory_hostname }}') };
+  const steps = [
+    { ...include('first'), vars },
+    { ...say('{{ bramble_order | join }}'), run_once: true },
+    { ...include('program-remove'), vars },
+    { ...include('others'), when: 'bramble_id == "pi1"' },
+  ];
+  const { said, output } = await run(t, 'echo installed >&2; exit 2', [{ hosts: 'bramble', tasks: steps }], {
+    bramble_found: { ...FOUND, is_current: false, architecture: 'arm64' },
+    bramble_packages: folder,
+    bramble_version: '2.0.0',
+    bramble_targets: IDS,
+  });
+  t.deepEqual(said, ['pi3pi2pi1'], output);
+  t.regex(output, /cannot lose pi1, so it was not stopped\W+installed/);
+  t.deepEqual(readdirSync(folder).sort(), ['bramble_2.0.0_arm64.deb', 'content']);
+});
 
 test.serial('upgrade.yml names the rollback, whichever step of a node fails', async (t) => {
   const turns = read<Play>('upgrade.yml').find(({ serial }) => serial === 1);

@@ -5,3 +5,8 @@
     state: absent
   check_mode: false
   changed_when: false
+
+# A fact outlasts its playbook, and another one may follow in the same run.
+- name: Use the installed program
+  ansible.builtin.set_fact:
+    bramble_program: bramble

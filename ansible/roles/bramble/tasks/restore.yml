@@ -47,16 +47,16 @@
           ansible.builtin.shell:
             cmd: "{{ bramble_restore_command }} --data {{ bramble_scratch }}/data && rm -rf {{ bramble_scratch }}/data"
             chdir: /
-          register: bramble_trial
+          register: bramble_trial_restore
           changed_when: false
           failed_when: false
 
     - name: Refuse a backup that cannot be restored
       ansible.builtin.fail:
         msg: >-
-          Cannot restore {{ restore_from }}: {{ hostvars[bramble_seed].bramble_trial.stderr }}
+          Cannot restore {{ restore_from }}: {{ hostvars[bramble_seed].bramble_trial_restore.stderr }}
           The cluster's data is unchanged. Try another backup.
-      when: hostvars[bramble_seed].bramble_trial.rc != 0
+      when: hostvars[bramble_seed].bramble_trial_restore.rc != 0
 
     - name: Stop bramble on all nodes # noqa: command-instead-of-module
       ansible.builtin.shell:

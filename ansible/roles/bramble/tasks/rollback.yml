@@ -61,3 +61,6 @@
   vars:
     bramble_request: { action: restart }
   when: bramble_back == '' and bramble_found.units | default(false)
+
+- name: Remove the package that a stopped upgrade has unpacked
+  ansible.builtin.import_tasks: program-remove.yml
