@@ -26,7 +26,7 @@ export interface Link {
 export interface LocalLinks {
   /** Accepts links until `signal` is aborted. Resolves to false if another process has the address. */
   listen(address: string, signal: AbortSignal, onLink: (link: Link) => void): Promise<boolean>;
-  /** Resolves to null if no process listens. */
+  /** Resolves to null unless the primary listens. */
   connect(address: string): Promise<Link | null>;
 }
 

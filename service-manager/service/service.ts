@@ -23,7 +23,7 @@ import { stoppedWaiting } from '../lock/acquire.ts';
 import { aliasOf } from '../records/names.ts';
 import { describeFlags, reportSetUp } from '../set-up/local-set-up.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import { localLinks } from './local-links.ts';
+import { openLocalLinks } from './local-links.ts';
 import { OwnUnit } from './own-unit.ts';
 import { openRescueOrder } from './rescue-order.ts';
 import type { ServiceOptions } from './service-flags.ts';
@@ -146,7 +146,7 @@ export class Service {
         stopTimeoutMs: options.stopTimeoutMs,
         settingsId: hash('sha256', JSON.stringify(settings)).slice(0, 4),
         unit,
-        links: localLinks,
+        links: openLocalLinks(context),
         primaryName: options.primaryName,
         rescueOrder: unit && openRescueOrder(site, options.findAddressObstacle),
       },

@@ -16,7 +16,7 @@ export const WITH_FLAG: Flag = {
 };
 
 export const WITH_HELP =
-  'With --with on every node, the service is a dependent of NAME, its primary. It starts only on the node on which the start of NAME has succeeded, stops before NAME does, and follows it. NAME prefers a node on which its dependents are ready. Both need the same --client-name, or none.';
+  'With --with on every node, the service is a dependent of NAME, its primary. It starts only on the node on which the start of NAME has succeeded, stops before NAME does, and follows it. NAME prefers a node on which its dependents are ready. Both need the same key, and the same --client-name or none.';
 
 /** Returns undefined without --with. */
 export function readPrimaryName({ command, settings, positionals }: Context): string | undefined {

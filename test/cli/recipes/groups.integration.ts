@@ -12,7 +12,7 @@ import { eventually, startServer, temporaryFolder } from '../../support/processe
 const linuxTest = process.platform === 'linux' ? test : test.skip;
 
 linuxTest('a dependent starts after its primary’s probe, stops before it, and follows it', async (t) => {
-  const server = await startServer(t);
+  const server = await startServer(t, { secure: true });
   const journal = join(temporaryFolder(t), 'journal');
   writeFileSync(journal, '');
   const read = (): string[] => readFileSync(journal, 'utf8').split('\n').filter(Boolean);
@@ -49,7 +49,7 @@ linuxTest('a dependent starts after its primary’s probe, stops before it, and 
   }, 'both services have a standby');
 
   // The console and the alerts have only what the gateway passes on.
-  const gateway = await startGateway(t, [server.address]);
+  const gateway = await startGateway(t, [server.address], { flags: ['--open'], environment: server.environment });
   const { locks, ...recipes } = await jsonOf<RecipeFacts & { locks: LockFacts[] }>(gateway.ask('/services'));
   t.like(serviceRows({ nodes: [], locks, recipes, formatSpan: String }), [
     { name: 'db' },
