@@ -45,6 +45,7 @@ export class CommandSlot {
   #lease: Run | null = null;
   #isCancelled = false;
   #relaysSignals = false;
+  #hasDependents = false;
   /** A queue's worker continues with a new lock after a pause, so a stall ends only its job. */
   #outlastsStall = false;
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
@@ -92,6 +93,7 @@ export class CommandSlot {
       case 'run':
         this.#lease = message;
         this.#relaysSignals = message.relaysSignals === true;
+        this.#hasDependents = false;
         this.#outlastsStall = message.capture !== undefined;
         this.#isCancelled = this.#isWatcherStalled;
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
@@ -108,6 +110,7 @@ export class CommandSlot {
         return;
       case 'relay-signals':
         this.#relaysSignals = true;
+        this.#hasDependents = true;
         return;
       case 'signal':
         // This waits as `run` does, because a signal that overtook it would find no CMD.
@@ -236,10 +239,14 @@ export class CommandSlot {
   #signalJob(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
+    // systemd signals no process of a command that has dependents, so this does it instead.
+    const isForAll =
+      this.#hasDependents && this.#lease?.stopSignal === undefined && STOP_SIGNALS.includes(signal);
     for (const jobProcess of listJobProcesses({ jobId: this.#options.jobId, pid, wrapper: process.pid })) {
       // systemd no longer signals a service that has its own stop signal, so CMD gets it in any group.
       const isAddressed = jobProcess.pid === pid && this.#lease?.stopSignal !== undefined;
-      if (jobProcess.scope === 'group' || isAddressed) signalProcess(jobProcess.pid, this.#translate(signal));
+      if (jobProcess.scope === 'group' || isAddressed || isForAll)
+        signalProcess(jobProcess.pid, this.#translate(signal));
     }
   }
 }

@@ -73,7 +73,7 @@ export type ToWrapper =
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The lock is lost: the wrapper must not start CMD, and terminates it if it has just started. */
   | { readonly type: 'cancel' }
-  /** Sets `relaysSignals` for the rest of the run. */
+  /** CMD has dependents. Sets `relaysSignals` for the rest of the run. */
   | { readonly type: 'relay-signals' }
   /** A signal for CMD that arrived before CMD started, or that the watcher relays. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };

@@ -4,6 +4,7 @@ import { convertProcessSignalToExitCode } from 'node:util';
 import type { Client } from '../../core/index.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { writeUnitFile } from '../health/health-file.ts';
 import type { JobEnd } from '../job/job.ts';
 import { findStartProblem } from '../job/start-problem.ts';
 import type { Cause, State, Stop } from '../life-cycle/machine.ts';
@@ -124,7 +125,10 @@ export class SupervisedProgram implements Program, Participant {
   }
 
   deferStopSignals(dependents: { readonly stopped: Promise<void> }): void {
-    this.#options.supervisor.deferStopSignals(() => dependents.stopped);
+    const { context, supervisor } = this.#options;
+    supervisor.deferStopSignals(() => dependents.stopped);
+    // The ExecStop= of bramble-failover@ looks for this file.
+    if (this.daemon === undefined) writeUnitFile(context, 'dependents', '');
   }
 
   stop(request: StopRequest): void {

@@ -6,7 +6,7 @@ import test from 'ava';
 import type { LockFacts, RecipeFacts } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { jsonOf, startGateway } from '../../support/gateways.ts';
-import { eventually, startServer, temporaryFolder } from '../../support/processes.ts';
+import { eventually, startProgram, startServer, temporaryFolder } from '../../support/processes.ts';
 
 // Only Linux has the abstract sockets through which the members find each other.
 const linuxTest = process.platform === 'linux' ? test : test.skip;
@@ -49,7 +49,10 @@ linuxTest('a dependent starts after its primary’s probe, stops before it, and 
   }, 'both services have a standby');
 
   // The console and the alerts have only what the gateway passes on.
-  const gateway = await startGateway(t, [server.address], { flags: ['--open'], environment: server.environment });
+  const gateway = await startGateway(t, [server.address], {
+    flags: ['--open'],
+    environment: server.environment,
+  });
   const { locks, ...recipes } = await jsonOf<RecipeFacts & { locks: LockFacts[] }>(gateway.ask('/services'));
   t.like(serviceRows({ nodes: [], locks, recipes, formatSpan: String }), [
     { name: 'db' },
@@ -60,6 +63,37 @@ linuxTest('a dependent starts after its primary’s probe, stops before it, and 
   await expect('web stops', 'db stops', 'db on b', 'passes', 'web on b');
   second.kill('SIGKILL');
   await eventually(() => read().includes('web stops'), 'the dependent stops when its primary dies');
+});
+
+linuxTest('the stop command of the failover unit ends a plain command after its dependents', async (t) => {
+  const server = await startServer(t);
+  const folder = temporaryFolder(t);
+  const journal = join(folder, 'journal');
+  const script = (name: string, delay: number): string =>
+    `trap 'trap "" TERM; sleep ${delay}; echo ${name} >>${journal}; exit' TERM; echo runs; sleep 600 & wait`;
+  const environment = { BRAMBLE_UNIT: 'bramble-failover@db.service', RUNTIME_DIRECTORY: folder };
+  const times = ['--ttl', '30s', '--grace', '10s'];
+  // `setsid` stands for any command that leaves its process group, which systemd's own signal would still reach.
+  const db = server.start(['elect', 'db', ...times, '--', 'setsid', 'sh', '-c', script('db', 0)], {
+    environment,
+  });
+  const template = readFileSync(
+    new URL('../../../deploy/systemd/bramble-failover@.service', import.meta.url),
+    'utf8',
+  );
+  const stopCommand = String(/^ExecStop=-\/bin\/sh -c '(.*)'$/m.exec(template)?.[1]).replaceAll('$$', '$');
+  const runStopCommand = () =>
+    startProgram(t, 'sh', ['-c', stopCommand], { environment: { ...environment, MAINPID: String(db.pid) } })
+      .ended;
+
+  await db.line(/runs/);
+  t.like(await runStopCommand(), { code: 0, stderr: '' });
+  t.false(db.hasEnded, 'without a dependent, systemd sends the signal');
+  await server
+    .start(['elect', 'web', ...times, '--with', 'db', '--', 'sh', '-c', script('web', 0.5)])
+    .line(/runs/);
+  t.like(await runStopCommand(), { code: 0, stderr: '' });
+  t.is(readFileSync(journal, 'utf8'), 'web\ndb\n');
 });
 
 linuxTest(
