@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '#core/index.ts';
+import { HolderView } from '#service-manager/control/holder-view.ts';
 import { lockOfAddress } from '#service-manager/records/names.ts';
 import { WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 import { journey } from './journey.ts';
@@ -28,10 +29,13 @@ step(
     await cluster.settle();
     await cluster.run('bramble transfer-leader pi1');
     const locks = [...addresses.map(lockOfAddress), 'box'];
-    const holders = locks.map(() => new Set<number>());
+    const holders = locks.map(() => new Map<number, string | undefined>());
+    // In a move, a standby ahead of the target also gets the lock, but passes it on without starting the service.
     const watch = async (): Promise<void> => {
-      for (const [at, name] of locks.entries())
-        for (const { token } of (await client.locks.find(name))?.grants ?? []) holders[at]!.add(token);
+      for (const [at, name] of locks.entries()) {
+        const { holder, record } = await new HolderView(client, name).until(() => true);
+        if (holder && record?.state === 'holding') holders[at]!.set(holder.token, holder.address);
+      }
     };
     await watch();
     const timer = setInterval(() => void watch().catch(() => {}), 500);
@@ -40,7 +44,10 @@ step(
     t.deepEqual(
       holders.map(({ size }) => size),
       [2, 2, 2],
-      output.match(/^(?:ok|changed): .*\(item=pi\d\)$/gm)?.join('\n'),
+      [
+        ...holders.map((each) => [...each.values()].join(', then ')),
+        ...(output.match(/^(?:ok|changed): .*\(item=pi\d\)$/gm) ?? []),
+      ].join('\n'),
     );
     t.is(new Set([...before, ...(await boots())]).size, 6);
     t.regex(output, /Transfer the leadership.*\n(FAILED - RETRYING.*\n)*changed/);
