@@ -81,6 +81,21 @@ test('Series: neither a change of the interval nor one missed reading is a gap',
   t.deepEqual(gapsOf(seriesOf([...range(0, 20), ...range(500_000, 500_020)])), [[19, 500_000]]);
 });
 
+test('Series: each pause of a sensor that runs for two hours a week is a gap, although a run fits one bucket', (t) => {
+  const starts = range(0, 40).map((week) => week * 10_080);
+  t.deepEqual(
+    gapsOf(seriesOf(starts.flatMap((start) => range(start, start + 120)))),
+    starts.slice(1).map((start) => [start - 10_080 + 119, start]),
+  );
+});
+
+test('Series: readings that are sent in batches form one line', (t) => {
+  for (const count of [600, 4_000]) {
+    const minutes = range(0, count).flatMap((minute) => range(0, 4).map((at) => minute + at / 6_000));
+    t.deepEqual(gapsOf(seriesOf(minutes)), [], `${count} batches`);
+  }
+});
+
 test('Series: a moving period forgets its old readings, and keeps its resolution', (t) => {
   const series = new Series();
   for (const minute of range(0, 3_000)) {

@@ -10,6 +10,8 @@ const BUCKETS_MAX = 2_000;
 const GAP_FACTOR = 3;
 /** The usual distance is the median of this many. */
 const NEIGHBOURS = 7;
+/** Readings within this time were sent together, and do not show the usual distance. */
+const BATCH_MS = 1_000;
 
 export interface Reading {
   readonly atMs: number;
@@ -35,6 +37,32 @@ function merge(into: Bucket, { count, first, last, lowest, highest }: Bucket): B
 
 const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)] ?? 0;
+
+/** Estimates the distances between a bucket's own readings, as many as a median needs. */
+function distancesIn({ first, last, count }: Bucket): number[] {
+  const spanMs = last.atMs - first.atMs;
+  if (spanMs < BATCH_MS) return [];
+  return Array.from({ length: Math.min(count - 1, NEIGHBOURS) }, () => spanMs / (count - 1));
+}
+
+/** Whether a gap follows each of the sorted buckets. One that is shorter than a bucket could not be seen. */
+function gapsAfter(buckets: readonly Bucket[], bucketMs: number): boolean[] {
+  const distances: number[] = [];
+  const boundaries: number[] = [];
+  for (const [at, bucket] of buckets.entries()) {
+    if (at > 0) {
+      boundaries.push(distances.length);
+      distances.push(bucket.first.atMs - buckets[at - 1]!.last.atMs);
+    }
+    distances.push(...distancesIn(bucket));
+  }
+  return boundaries.map((at) => {
+    const before = median(distances.slice(Math.max(0, at - NEIGHBOURS), at));
+    const after = median(distances.slice(at + 1, at + 1 + NEIGHBOURS));
+    const usualMs = Math.max(before, after);
+    return usualMs > 0 && distances[at]! > Math.max(bucketMs, GAP_FACTOR * usualMs);
+  });
+}
 
 export class Series {
   #buckets = new Map<number, Bucket>();
@@ -76,15 +104,7 @@ export class Series {
   /** The points to draw, in the order of time. A null value interrupts the line. */
   points(): [timesMs: number[], values: (number | null)[]] {
     const buckets = [...this.#buckets.values()].sort((a, b) => a.first.atMs - b.first.atMs);
-    const distances = buckets.slice(1).map(({ first }, at) => first.atMs - buckets[at]!.last.atMs);
-    const isGap = (at: number): boolean => {
-      const before = median(distances.slice(Math.max(0, at - NEIGHBOURS), at));
-      const after = median(distances.slice(at + 1, at + 1 + NEIGHBOURS));
-      // Without neighbours, only the readings inside the buckets show the usual distance.
-      const usualMs =
-        Math.max(before, after) || Math.max(...[at, at + 1].map((one) => spacingOf(buckets[one]!)));
-      return usualMs > 0 && distances[at]! > GAP_FACTOR * usualMs;
-    };
+    const gaps = gapsAfter(buckets, this.#bucketMs);
     const [timesMs, values]: [number[], (number | null)[]] = [[], []];
     for (const [at, { first, lowest, highest, last }] of buckets.entries()) {
       for (const { atMs, value } of [...new Set([first, lowest, highest, last])].sort(
@@ -93,13 +113,10 @@ export class Series {
         timesMs.push(atMs);
         values.push(value);
       }
-      if (at === distances.length || !isGap(at)) continue;
-      timesMs.push(last.atMs + distances[at]! / 2);
+      if (!gaps[at]) continue;
+      timesMs.push((last.atMs + buckets[at + 1]!.first.atMs) / 2);
       values.push(null);
     }
     return [timesMs, values];
   }
 }
-
-const spacingOf = ({ first, last, count }: Bucket): number =>
-  (last.atMs - first.atMs) / Math.max(1, count - 1);
