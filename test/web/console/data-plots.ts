@@ -5,7 +5,7 @@ import type { ExecutionContext, TestFn } from 'ava';
 import type { Page } from 'playwright-core';
 import { artifactPath, holds } from '../../support/browser.ts';
 import { button, type DataLab, type Device, usabilityProblems, visit } from './data-lab.ts';
-import { hasGap } from './plot-ink.ts';
+import { hasGap, hasUprightLines } from './plot-ink.ts';
 
 const MINUTE_MS = 60_000;
 /** The browser and this process have the same time zone. */
@@ -131,9 +131,24 @@ async function changingLogs(t: ExecutionContext, lab: DataLab): Promise<void> {
   t.is(await other.getByRole('region', { name: 'Values' }).count(), 0);
 }
 
+async function shortRuns(t: ExecutionContext, lab: DataLab): Promise<void> {
+  const [weeks, minutes] = [40, 120];
+  const records = Array.from({ length: weeks * minutes }, (_, at) => ({
+    time: START_MS + (Math.floor(at / minutes) * 7 * 1_440 + (at % minutes)) * MINUTE_MS,
+    data: String(at % minutes),
+  }));
+  await lab.client.logs.create('kiln');
+  await lab.client.appendAll('kiln', records);
+  const page = await openLog(t, lab, 'kiln');
+  await holds(page, hasUprightLines('.time-plot', weeks));
+  await page.screenshot({ path: artifactPath('plot-runs.png') });
+  t.pass();
+}
+
 const TASKS = {
   'a log’s values keep their spike and their gap, and a chosen period is followed and saved as CSV': plots,
   'a plot says what was trimmed, resumes after an outage, and forgets a replaced log': changingLogs,
+  'runs of readings that are narrower than a pixel keep their height and their gaps': shortRuns,
 };
 
 export function testPlots(test: TestFn, shared: () => DataLab): void {

@@ -27,6 +27,19 @@ function formatTick(atMs: number, stepMs: number): string {
   return stepMs < 60_000 ? timeOfDay : timeOfDay.slice(0, 5);
 }
 
+/** uPlot's own line is clipped at each gap by whole pixels, which erases a narrower run of readings, and its spike. */
+function linePath(plot: uPlot): uPlot.Series.Paths {
+  const [timesMs, values = []] = plot.data;
+  const stroke = new Path2D();
+  for (const [at, value] of [...values].entries()) {
+    if (value == null) continue;
+    const [x, y] = [plot.valToPos(timesMs[at]!, 'x', true), plot.valToPos(value, 'y', true)];
+    if (values[at - 1] == null) stroke.moveTo(x, y);
+    else stroke.lineTo(x, y);
+  }
+  return { stroke };
+}
+
 /** A few readings between two gaps have too short a line to be seen, so they get a dot. */
 function lonePoints(plot: uPlot): number[] {
   const [timesMs, values = []] = plot.data;
@@ -56,7 +69,7 @@ export function TimePlot(props: TimePlotProps) {
   };
   const { host, plot } = usePlot({
     ms: 1,
-    padding: [8, 24, 0, 0],
+    padding: [8, 30, 0, 0],
     cursor: { y: false, drag: { setScale: false, dist: 8 } },
     hooks: { setSelect: [onSelect] },
     scales: { x: { range: () => [...latest.current.range] } },
@@ -83,6 +96,7 @@ export function TimePlot(props: TimePlotProps) {
         value: (_, value) => (value === null ? '–' : formatValue(value)),
         stroke: colour('--leaf'),
         width: 1.5,
+        paths: linePath,
         points: { show: false, filter: lonePoints, fill: colour('--leaf'), size: DOT_PIXELS },
       },
     ],
