@@ -56,7 +56,7 @@ export function occurrences(localMs: number, zone: Zone): number[] {
 }
 
 /** The first occurrence of a time, or the one after the change if the clocks skip it. */
-function fromLocal(localMs: number, zone: Zone): number {
+export function fromLocal(localMs: number, zone: Zone): number {
   return occurrences(localMs, zone)[0] ?? localMs - zone(localMs - DAY_MS);
 }
 

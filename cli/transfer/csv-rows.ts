@@ -30,6 +30,9 @@ const NUMBER = /^([+-]?)(?=[.,]?\d)(0|[1-9]\d*)?(?:([.,])(\d+))?(e[+-]?\d+)?$/i;
 const FULL_WIDTH = /[\uff0b-\uff19]/g;
 /** Its mark may also separate thousands. */
 const AMBIGUOUS_NUMBER = /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/;
+/** Thousands are separated by one mark, and the decimals by another, as in 1,013.25 or 1.013,25. */
+const GROUPED_NUMBER = /^[+-]?[1-9]\d{0,2}([.,'’\s])\d{3}(?:\1\d{3})*(?!\1)[.,]\d+$/;
+const DIGIT_GROUPS = /^[+-]?[1-9]\d{0,2}([.,'’\s])\d{3}(?:\1\d{3})*$/;
 
 /** Converts the rows of one file to JSON objects. A cell that is not clearly a number stays a string. */
 export class RowConverter {
@@ -64,7 +67,8 @@ export class RowConverter {
       if (name === undefined)
         throw new Error(`it has ${cells.length} cells, and the header ${this.#names.length}`);
       const number = this.#number(cell);
-      this.#note(at, number === null ? { text: cell } : { hasNumber: true });
+      if (number === null) this.#note(at, { text: cell });
+      if (number !== null || DIGIT_GROUPS.test(cell)) this.#note(at, { hasNumber: true });
       return `${name}:${number ?? JSON.stringify(cell)}`;
     });
     return `{${fields.join(',')}}`;
@@ -82,8 +86,11 @@ export class RowConverter {
 
   /** The digits stay as they are, because a float could not hold them all. */
   #number(cell: string): string | null {
-    const [text, sign, whole = '0', mark, fraction, exponent = ''] =
-      NUMBER.exec(cell.replace('\u2212', '-').replace(FULL_WIDTH, (sign) => sign.normalize('NFKC'))) ?? [];
+    const plain = cell
+      .replace('\u2212', '-')
+      .replace(FULL_WIDTH, (sign) => sign.normalize('NFKC'))
+      .replace(GROUPED_NUMBER, (grouped, separator: string) => grouped.replaceAll(separator, ''));
+    const [text, sign, whole = '0', mark, fraction, exponent = ''] = NUMBER.exec(plain) ?? [];
     if (text === undefined) return null;
     if (mark !== undefined && !AMBIGUOUS_NUMBER.test(text)) this.#decimalMark = mark;
     if (mark !== undefined && mark !== this.#decimalMark) return null;

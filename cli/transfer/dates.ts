@@ -5,7 +5,7 @@
 
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { RECORD_TIME_MS_MAX } from '../../core/base/limits.ts';
-import { occurrences, ownZone, type Zone } from '../times.ts';
+import { fromLocal, occurrences, ownZone, type Zone } from '../times.ts';
 
 export type DateOrder = 'dmy' | 'mdy' | 'ymd';
 
@@ -70,10 +70,8 @@ export class DateReader {
     if (unix !== null) return 1_000 * Number(unix[1] ?? unix[3]) + millisecondsOf(unix[2] ?? unix[4]);
     const spelled = text
       .replace(WEEKDAY, '')
-      .replace(
-        COMPACT,
-        (_, y, m, d, hour = '0', minute = '00', second = '00', zone = '') =>
-          `${y}-${m}-${d} ${hour}:${minute}:${second}${zone}`,
+      .replace(COMPACT, (_, y, m, d, hour, minute, second = '00', zone = '') =>
+        hour === undefined ? `${y}-${m}-${d}` : `${y}-${m}-${d} ${hour}:${minute}:${second}${zone}`,
       );
     const clock = CLOCK.exec(spelled);
     const [year, month, day] = this.#parseDay(spelled.slice(0, clock?.index));
@@ -82,8 +80,11 @@ export class DateReader {
     const date = new Date(Date.UTC(fullYear, month - 1, day));
     if (date.getUTCFullYear() !== fullYear || date.getUTCMonth() !== month - 1)
       throw new DateError(`is not a valid date${this.#order === null ? '' : ` in the order ${this.#order}`}`);
-    const localMs = date.getTime() + (clock === null ? 0 : timeOfDayMs(clock));
-    return clock?.[6] === undefined ? this.#fromLocal(localMs) : localMs - zoneOffsetMs(clock[6]);
+    this.hasUsedZone ||= clock?.[6] === undefined;
+    // A day has a start even where the clocks change at midnight.
+    if (clock === null) return fromLocal(date.getTime(), this.#zone);
+    const localMs = date.getTime() + timeOfDayMs(clock);
+    return clock[6] === undefined ? this.#fromLocal(localMs) : localMs - zoneOffsetMs(clock[6]);
   }
 
   #parseDay(text: string): Day {
@@ -105,7 +106,6 @@ export class DateReader {
   }
 
   #fromLocal(localMs: number): number {
-    this.hasUsedZone = true;
     const times = occurrences(localMs, this.#zone);
     const [first, second] = times;
     const remedy = 'if the times are in another zone, name it in TZ, as in TZ=UTC';

@@ -59,6 +59,12 @@ test('the order of the rows decides an hour that the clocks show twice', (t) => 
   t.throws(() => readAll(rows('00112222')), { message: /show it twice/ });
 });
 
+test('a date without a time of day is the start of its day, even if the clocks change at midnight', (t) => {
+  const startOf = (day: string) => new DateReader(null, zoneOf('America/Havana')).read(day).toISOString();
+  t.is(startOf('2026-03-08'), '2026-03-08T05:00:00.000Z');
+  t.is(startOf('20261101'), '2026-11-01T04:00:00.000Z');
+});
+
 async function importText(text: string, name: string, toJson = false): Promise<string[]> {
   const records: string[] = [];
   const input = (async function* () {
@@ -89,6 +95,18 @@ test('the rows of a CSV file are found below a title, with any delimiter, quotes
     '8 2 {"°C":"1.234","note":"007"}\n',
   ]);
   t.deepEqual(await importText('{"at":"1970-01-01T00:03Z"}\n', 'at'), ['1 3 {"at":"1970-01-01T00:03Z"}\n']);
+});
+
+test('a number with a thousands separator is read if its decimal mark decides it, and else is reported', async (t) => {
+  const convert = (cell: string) => importText(`at;hPa\n1970-01-01T00:01Z;${cell}\n`, 'at', true);
+  for (const cell of ['1,013.250', '1.013,250', '1\u00a0013,250', "1'013.250"])
+    t.deepEqual(await convert(cell), ['2 1 {"hPa":1013.250}\n'], cell);
+  for (const cell of ['1.013', '1 013', '1,013,250'])
+    t.deepEqual(await convert(cell), [
+      `Column "hPa" has numbers and text. Cells such as "${cell}" stay strings.`,
+      `2 1 {"hPa":"${cell}"}\n`,
+    ]);
+  t.deepEqual(await convert('10.1.100.200'), ['2 1 {"hPa":"10.1.100.200"}\n']);
 });
 
 test('an invalid row is refused with its line', async (t) => {
