@@ -60,8 +60,8 @@ export class Placement implements Participant {
   }
 
   /**
-   * Whether a return from the holder with this session would leave no dependent behind. After a failed start here, it
-   * would otherwise be repeated whenever the cluster has forgotten that.
+   * Whether a return from the holder with this session would leave no dependent behind, and would last. After a failed
+   * start here, it would otherwise be repeated whenever the cluster has forgotten that.
    */
   mayTakeFrom(session: number | undefined): boolean {
     const { name, node } = this.#site;
@@ -69,7 +69,12 @@ export class Placement implements Participant {
     const holder = members.find((each) => each.name === name && each.session === session);
     const missingThere = missingOn(services, name, holder?.node);
     const proven = services.map((each) => (each.hasFailedStart ? { ...each, isReady: false } : each));
-    return missingOn(proven, name, node).every((dependent) => missingThere.includes(dependent));
+    const missing = missingOn(proven, name, node);
+    const others = members
+      .filter((each) => each.name === name)
+      .map((each) => ({ missing: missingOn(proven, name, each.node) }));
+    if (holder !== undefined && findBetterNode(missing, others) !== undefined) return false;
+    return missing.every((dependent) => missingThere.includes(dependent));
   }
 
   async prepare(term: Term): Promise<void> {
