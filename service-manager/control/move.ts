@@ -72,6 +72,7 @@ export class Move {
 
   /** Resolves to the former and the new holder, which are the same if the service already ran on the named node. */
   async run(): Promise<{ from: string; to: string }> {
+    const { name: named } = this.#options;
     await this.#findGroup();
     const { label, to, nodes, setUps = [], report } = this.#options;
     return this.#exclusively(async (lock, view) => {
@@ -96,7 +97,7 @@ export class Move {
           ? this.#checkAndHandOver(holder, target, lock)
           : this.#handOver(holder, target, lock);
       const place = await moved;
-      const failure = await this.#group.findFailedStart(target);
+      const failure = await this.#group.findFailedStart(target, named);
       if (failure !== null) throw this.#error(`it now runs on ${place}, but ${failure}; see bramble status`);
       return { from, to: place };
     });

@@ -107,14 +107,17 @@ export class MovingGroup {
     return hasWaited;
   }
 
-  /** Waits for the dependents that can follow to the node of `target`. Resolves to a clause about one that fails. */
-  async findFailedStart(target: Party): Promise<string | null> {
+  /**
+   * Waits for the dependents that can follow to the node of `target`. Resolves to a clause about one that fails, or
+   * about the member that the owner has `named` if it cannot follow.
+   */
+  async findFailedStart(target: Party, named: string): Promise<string | null> {
     const missing = this.#missingAt(target);
     for (const lock of this.dependents.filter((each) => !missing.includes(each))) {
       const failure = await findFailedStart(this.#client, lock, () => {}, true);
       if (failure !== null) return `its dependent ${this.nameOf(lock)} has not started, because ${failure}`;
     }
-    return null;
+    return missing.includes(named) ? `its dependent ${this.nameOf(named)} is not ready there` : null;
   }
 
   #nodeOf({ session }: Party): string | undefined {
