@@ -7,6 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { Link, LinkMessage } from '#service-manager/life-cycle/group-link.ts';
 import { pathOf, SocketLinks } from '#service-manager/service/local-links.ts';
 
+// Only Linux has abstract sockets.
 const linuxTest = process.platform === 'linux' ? test : test.skip;
 const KEY = randomBytes(32);
 
