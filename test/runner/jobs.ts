@@ -22,6 +22,7 @@ export const CAPACITY_PER_CORE = 2;
 /** These system tests mostly wait for leases or injected delays, so they book half a core instead of a whole one. */
 export const WAITING = [
   'test/cluster/slow.system-soak.ts',
+  'test/dashboards/notifications.system-soak.ts',
   'test/dashboards/panels.system-soak.ts',
   'test/deploy/address-recipes.system-soak.ts',
   'test/deploy/folder-databases.system-soak.ts',
