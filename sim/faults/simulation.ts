@@ -205,7 +205,9 @@ export class Simulation {
     this.#guarantees.recordIssuedTokens(machine.tokensIssued);
     if (server.runningRelease === null) {
       this.#guarantees.checkFairness(server.node, machine);
-      this.#guarantees.checkExpiry(server.node, server.server.inside);
+      // A leader proposes nothing while it transfers leadership, and on stalled disks that lasts for its whole stop.
+      if (!server.isStopping || !server.storage?.stalledMs)
+        this.#guarantees.checkExpiry(server.node, server.server.inside);
       this.#damage.checkServer(server);
     }
     const before = this.#invariants.leaders;

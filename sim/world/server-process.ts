@@ -121,6 +121,7 @@ export class ServerProcess {
   readonly #options: ServerProcessOptions;
   readonly #keys: KeyRing;
   #life: Life | null = null;
+  #stoppingLife: Life | null = null;
 
   constructor(options: ServerProcessOptions) {
     this.#options = options;
@@ -202,11 +203,16 @@ export class ServerProcess {
     this.diskId = null;
   }
 
+  get isStopping(): boolean {
+    return this.#life !== null && this.#life === this.#stoppingLife;
+  }
+
   /** Stops the process gracefully, like SIGTERM. */
   stop(): void {
     const life = this.#life;
     const server = this.server;
     if (life === null || server === null) return this.kill();
+    this.#stoppingLife = life;
     void server.stop().then(() => {
       if (this.#life === life) this.kill();
     });
