@@ -1,5 +1,5 @@
 ---
-# Runs the owner's tasks. On a new node, their failure costs only the services that need them, so that a recovery goes on.
+# Runs the owner's tasks. On a new node, their failure costs only the services that need them, so that a recovery continues.
 
 - name: Run the owner's tasks, and handle a failure
   block:

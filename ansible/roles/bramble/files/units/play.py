@@ -56,7 +56,7 @@ def describe_candidate(request: Json, entry: Entry, plan: Plan, unit: Unit | Non
 
 
 def plan_entries(request: Json, entries: dict[str, Entry]) -> tuple[dict[str, Plan], dict[str, str]]:
-    """Returns the plans, and why each entry without one must wait. Only a new node goes on without some of its entries."""
+    """Returns the plans, and why each entry without one must wait. Only a new node continues without some of its entries."""
     host = request["declaration"]["host"]
     try:
         return node.plan(host, list(entries.values())), {}
