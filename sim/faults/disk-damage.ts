@@ -168,6 +168,8 @@ export class DiskDamage {
 
   #keepsCopies(hits: readonly Hit[], without?: ServerProcess): boolean {
     const configuration = this.#cluster.elected?.raft?.configuration;
+    const voterCount =
+      configuration?.members.filter(({ voter, node }) => voter && node !== without?.node).length ?? 0;
     const keepers = this.#cluster.servers.filter((server) => {
       const member = configuration && findMember(configuration, server.node);
       const inside = server.server?.inside;
@@ -180,10 +182,10 @@ export class DiskDamage {
           hits.some((it) => it.server === server && it.id === id && it.from <= ordinal && ordinal < it.to);
         const exists = ordinal < (this.#records.get(id)?.length ?? 0);
         const has = ({ storage }: ServerProcess): boolean => (storage?.fileState(id)?.count ?? 0) > ordinal;
-        // A record that is still to come will be on a majority, so it may be hit on one server only.
+        // A record that is still to come will be on a majority, so it may be hit on one server, unless that is alone.
         const isSafe = exists
           ? keepers.some((server) => has(server) && !isHitOn(server))
-          : this.#cluster.servers.filter(isHitOn).length <= 1;
+          : this.#cluster.servers.filter(isHitOn).length <= 1 && voterCount > 1;
         if (!isSafe) return false;
       }
       return true;
