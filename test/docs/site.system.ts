@@ -46,10 +46,10 @@ test('the site has no dead link, needs no other host, draws its diagrams, and it
     ['how do I replace a dead node?', 'operations/replace-node'],
   ] as const) {
     await page.getByRole('searchbox').fill(question);
-    await page.locator(`.results li:first-child a[href*="${path}.html"]`).waitFor();
+    await page.locator(`.results li:first-child a.result[href*="${path}.html"]`).waitFor();
   }
   await page.getByRole('searchbox').fill('disk full');
-  await page.locator('.results a[href*="runbook.html#bramblestoragenearlyfull"]').waitFor();
+  await page.locator('a.result[href*="runbook.html#bramblestoragenearlyfull"]').waitFor();
   const links: string[] = await page.evaluate(
     "[...document.querySelectorAll('a.result')].map(({ href }) => href)",
   );
@@ -60,7 +60,7 @@ test('the site has no dead link, needs no other host, draws its diagrams, and it
   );
   await page.screenshot({ path: artifactPath('manual-search.png') });
   await page.getByRole('searchbox').fill('waiter-not-heard');
-  await page.locator('.results li:first-child a[href*="waiter-not-heard"]').waitFor();
+  await page.locator('.results li:first-child a.result[href*="waiter-not-heard"]').waitFor();
   await page.locator('a.result').first().click();
   await page.waitForURL('**/reference/errors.html#waiter-not-heard');
   for (const path of globSync('docs/**/*.md', { cwd: ROOT })) {
