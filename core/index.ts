@@ -63,7 +63,7 @@ export type { KvPage, KvSnapshot, ScannedKey } from './client/data/listing.ts';
 export { LogRecord, type RecordJson } from './client/data/log-record.ts';
 export type { Lease, Leases } from './client/lock/leases.ts';
 export type { LockHandle } from './client/lock/lock.ts';
-export type { ReleaseOptions } from './client/lock/lock-handle.ts';
+export type { ReleaseOptions } from './client/options/lock-handle.ts';
 export type {
   AppendOptions,
   CreateLogOptions,

@@ -2,8 +2,8 @@
 
 import { csvHeader, csvLine } from '../../core/base/csv.ts';
 import type { Client } from '../../core/client/client.ts';
+import { describeSkippedGap } from '../../core/client/data/gap-errors.ts';
 import { describeUntimed } from '../../core/client/data/period.ts';
-import { describeSkippedGap } from '../../core/client/recipes/gap-errors.ts';
 import type { LogRecord, PeriodOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, outageReporter, withClient } from '../../host/connection/client.ts';
 import { withGatheredWrites } from '../../host/io/gathered-writes.ts';

@@ -6,9 +6,9 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { describeSkippedGap } from '../../core/client/data/gap-errors.ts';
 import { describeRecords } from '../../core/client/recipes/consumer-run.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
-import { describeSkippedGap } from '../../core/client/recipes/gap-errors.ts';
 import type { BatchHandler, Client, ConsumeOptions, LogRecord } from '../../core/index.ts';
 import { outageReporter } from '../../host/connection/client.ts';
 import { notice } from '../../host/io/report.ts';

@@ -8,8 +8,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError } from '../../core/base/errors.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
+import { describeSkippedGap, withGapRemedy } from '../../core/client/data/gap-errors.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
-import { describeSkippedGap, withGapRemedy } from '../../core/client/recipes/gap-errors.ts';
 import { NotStartedError } from '../../core/client/recipes/queue/worker.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';

@@ -5,7 +5,7 @@
  * mutual exclusion, but not from those that fencing guarantees.
  */
 
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { LockHandle } from '../../core/client/options/lock-handle.ts';
 import { parseCursor, parsePosition } from '../../core/client/recipes/consumer-position.ts';
 import type { ElectionState } from '../../core/client/recipes/elections.ts';
 import { CONSUMERS_PREFIX } from '../../core/client/recipes/layout.ts';

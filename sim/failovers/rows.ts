@@ -5,7 +5,7 @@
 
 import { IDLE_AFTER_MS, KILL_GRACE_FRACTION, TTL_DEFAULT_MS } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { LockHandle } from '../../core/client/options/lock-handle.ts';
 
 export interface Row {
   readonly title: string;

@@ -10,7 +10,7 @@ import {
   TTL_DEFAULT_MS,
   TTL_MIN_MS,
 } from '../../core/base/limits.ts';
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { LockHandle } from '../../core/client/options/lock-handle.ts';
 import { slowness } from '../../problems/slowness.ts';
 import { stallRepeatedly } from './leader-changes.ts';
 import type { Stage } from './stage.ts';

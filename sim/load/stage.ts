@@ -2,7 +2,7 @@
 
 import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { LockHandle } from '../../core/client/options/lock-handle.ts';
 import type { ClusterPlan } from '../api/incarnation.ts';
 import { FAST_SYNC_MS, Stage } from '../liveness/stage.ts';
 import type { Runner } from '../runner.ts';

@@ -5,7 +5,7 @@
 
 import { sleep } from '../../core/base/ports.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { LockHandle } from '../../core/client/options/lock-handle.ts';
 import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import {

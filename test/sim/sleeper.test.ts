@@ -3,7 +3,7 @@
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import type { LockHandle } from '#core/client/lock/lock-handle.ts';
+import type { LockHandle } from '#core/client/options/lock-handle.ts';
 import { Recorder } from '#sim/clients/recorder.ts';
 import { Semaphore } from '#sim/clients/semaphore.ts';
 import { checkHistory, readHistory } from '#sim/index.ts';

@@ -79,6 +79,17 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'commands',
     '*',
   ],
+  'core/client/': [
+    'callbacks.ts options',
+    'request',
+    'session',
+    'admin lock',
+    'data',
+    'recipes',
+    'bulk',
+    'client.ts',
+    'rpc.ts',
+  ],
   'core/server/service/': [
     'responses',
     'proposals',

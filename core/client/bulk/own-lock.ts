@@ -1,7 +1,7 @@
 /** The lock that a bulk append acquires itself: for its whole input, or for each batch. */
 
 import { LockLostError } from '../../base/errors.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import type { FenceOptions } from '../options/types.ts';
 import { releaseQuietly } from '../recipes/steps.ts';
 import { type BulkContext, type LogEnd, readLogEnd } from './context.ts';

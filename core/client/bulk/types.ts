@@ -1,7 +1,7 @@
 /** The options and results of `client.appendAll`. */
 
 import type { Fence } from '../../state-machine/commands.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 
 /** A record for `client.appendAll`, with its time. A `LogRecord` is one too, so a copy of a log keeps its times. */
 export interface NewRecord {

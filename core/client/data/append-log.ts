@@ -28,6 +28,7 @@ import type {
   TailOptions,
   WriteOptions,
 } from '../options/types.ts';
+import { listAll } from '../request/listing-restarts.ts';
 import { isRefusal, lostOf, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
@@ -36,7 +37,6 @@ import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
 import { openAtLast } from './last-records.ts';
-import { listAll } from './listing.ts';
 import { LogPages, type Pages, precedingName } from './log-pages.ts';
 import { type LogRecord, memoryOf, RECORD_OVERHEAD_BYTES } from './log-record.ts';
 import { mergeByTime, type Page } from './merged-logs.ts';

@@ -2,8 +2,9 @@
 
 import { KV_CHANGES_KEPT } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
+import { isHistoryTrimmed } from '../request/listing-restarts.ts';
 import type { Reader } from '../request/reader.ts';
-import { changesBetween, isHistoryTrimmed, readPage } from './listing.ts';
+import { changesBetween, readPage } from './listing.ts';
 
 /** The changes of one key that the servers still have. */
 export interface KvHistory {

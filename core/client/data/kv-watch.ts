@@ -16,11 +16,12 @@ import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { awaitGapCallback, awaitNotification } from '../callbacks.ts';
 import type { WatchOptions } from '../options/types.ts';
+import { isHistoryTrimmed } from '../request/listing-restarts.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import { FORMER_CLUSTER, parseKeyCursor, withCursor } from './kv-cursor.ts';
-import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
+import { changesBetween, type KvSnapshot, readSnapshot } from './listing.ts';
 import type { Changes, SharedPolls } from './shared-polls.ts';
 
 /**

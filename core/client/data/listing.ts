@@ -1,26 +1,22 @@
 /**
- * Paginated listings that are consistent as of one revision.
+ * Paginated listings of keys that are consistent as of one revision.
  *
  * The server pins its state for each listing id (server/service/reads/listings.ts). A new leader does not have that state.
  * A page of keys then has a different revision than the earlier pages, and the
- * client applies the changes between the two revisions to what it has read. If those changes are compacted, or the
- * server refuses a page of logs or locks, the listing restarts. So a snapshot returns no entry before the last page
- * has arrived.
+ * client applies the changes between the two revisions to what it has read. If those changes are compacted, the listing
+ * restarts. So a snapshot returns no entry before the last page has arrived.
  */
 
 import { CODES } from '../../base/codes.ts';
-import { RefusedError } from '../../base/errors.ts';
 import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry, ResponseBody } from '../../wire/client-messages.ts';
 import { awaitNotification } from '../callbacks.ts';
 import type { SnapshotOptions } from '../options/types.ts';
-import { isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
+import { retryListing } from '../request/listing-restarts.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import { withCursor } from './kv-cursor.ts';
-
-/** The maximum number of attempts at one listing. */
-const ATTEMPTS_MAX = 8;
 
 /** The entries under a prefix, as of one revision. */
 export interface KvSnapshot {
@@ -99,8 +95,6 @@ export interface ScannedKey extends KvChange {
   readonly bound?: true;
 }
 
-export type ItemPage<Item> = { readonly items: readonly Item[]; readonly more: boolean };
-
 type KeysResponse = Extract<ResponseBody, { type: 'kv-entries' }>;
 
 function withLifetimes({ entries, lifetimes = [] }: KeysResponse): ScannedKey[] {
@@ -122,51 +116,6 @@ async function withCurrentLifetime(
   const body = { type: 'kv-list', prefix: change.key, after: '', limit: 1, stale: false } as const;
   const page = await reader.read(errorContext, { ...body, lifetimes: true }, signal);
   return { ...withLifetimes(page).find(({ key }) => key === change.key), ...change };
-}
-
-export function isHistoryTrimmed(error: unknown): boolean {
-  return isRefusal(error, 'history-trimmed');
-}
-
-/**
- * Calls `read` with a new listing id, and retries if the server dropped the listing or a different cluster responded.
- */
-async function retryListing<T>(
-  reader: Reader,
-  errorContext: RequestContext,
-  read: (listingId: number) => Promise<T>,
-): Promise<T> {
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const { clusterEpoch } = reader;
-    try {
-      const result = await read(reader.nextListingId());
-      if (clusterEpoch === reader.clusterEpoch) return result;
-    } catch (error) {
-      if (!isHistoryTrimmed(error)) throw error;
-    }
-  }
-  throw new RefusedError(
-    `${errorContext.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later`,
-    CODES.unavailable,
-    'history-trimmed',
-  );
-}
-
-/** Reads up to `limit` logs or locks. `read` returns the page after the item `last`, with at most `remaining` items. */
-export function listAll<Item>(
-  reader: Reader,
-  errorContext: RequestContext,
-  limit: number,
-  read: (listing: number, last: Item | undefined, remaining: number) => Promise<ItemPage<Item>>,
-): Promise<Item[]> {
-  return retryListing(reader, errorContext, async (listing) => {
-    const all: Item[] = [];
-    for (;;) {
-      const { items, more } = await read(listing, all.at(-1), limit - all.length);
-      all.push(...items);
-      if (!more || items.length === 0 || all.length >= limit) return all;
-    }
-  });
 }
 
 export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOptions): Promise<KvSnapshot> {

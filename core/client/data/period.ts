@@ -5,7 +5,7 @@ import { RECORD_TIME_MS_MAX } from '../../base/limits.ts';
 import type { Retention } from '../../state-machine/commands.ts';
 import { parseTime } from '../options/arguments.ts';
 import type { PeriodOptions } from '../options/types.ts';
-import { refusalForGap } from '../recipes/gap-errors.ts';
+import { refusalForGap } from './gap-errors.ts';
 
 /** The times [sinceMs, untilMs), as the request carries them. */
 export interface Period {

@@ -2,8 +2,8 @@
 
 import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { LockIncident, LockInfo } from '../../wire/client-messages.ts';
-import { type ItemPage, listAll } from '../data/listing.ts';
 import { checkNonNegativeInteger } from '../options/arguments.ts';
+import { type ItemPage, listAll } from '../request/listing-restarts.ts';
 import type { Reader } from '../request/reader.ts';
 
 const LIST_CONTEXT = { action: 'Cannot list the locks' };

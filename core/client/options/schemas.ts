@@ -1,6 +1,6 @@
 /** The options that each API call accepts. The compiler checks these lists against the interfaces in types.ts. */
 
-import type { ReenterOptions, ReleaseOptions } from '../lock/lock-handle.ts';
+import type { ReenterOptions, ReleaseOptions } from './lock-handle.ts';
 import type {
   AppendOptions,
   CreateLogOptions,

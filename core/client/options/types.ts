@@ -2,7 +2,7 @@
 
 import type { RefusedError, UnreachableError } from '../../base/errors.ts';
 import type { Fence, LockMode } from '../../state-machine/commands.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from './lock-handle.ts';
 import type { TimeOptions } from './verbs.ts';
 
 export type { PutOptions, ReplaceOptions, RevisionOptions, TimeOptions, Write } from './verbs.ts';

@@ -9,8 +9,9 @@ import { LockLostError, type RefusedError, UsageError } from '../../base/errors.
 import { type Logger, sleep, WORKER_CODE } from '../../base/ports.ts';
 import { awaitGapCallback, rejectGenerator } from '../callbacks.ts';
 import type { AppendLogs } from '../data/append-log.ts';
+import { refusalForGap, refusalForLost } from '../data/gap-errors.ts';
 import type { LogRecord } from '../data/log-record.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
 import { checkNoOptions } from '../options/validate-names.ts';
 import { isRefusal, lostOf } from '../request/outcome.ts';
@@ -31,7 +32,6 @@ import {
   withHistory,
 } from './consumer-position.ts';
 import { firstWithin, writeState } from './full-tables.ts';
-import { refusalForGap, refusalForLost } from './gap-errors.ts';
 import { unexpectedValueError } from './layout.ts';
 import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';

@@ -8,7 +8,6 @@ import { awaitNotification } from '../callbacks.ts';
 import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt } from '../data/log-record.ts';
 import { parseBound } from '../data/period.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import {
   checkFunction,
   checkLogName,
@@ -17,6 +16,7 @@ import {
   checkWait,
   formatValue,
 } from '../options/arguments.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import { checkNoOptions, knownOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';

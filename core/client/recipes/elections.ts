@@ -6,9 +6,9 @@
 import { sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import { findLock } from '../lock/lock-list.ts';
 import { checkFunction, checkValue } from '../options/arguments.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import type { LockOptions } from '../options/types.ts';
 import { checkNoOptions, knownOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';

@@ -6,7 +6,7 @@
 import { utf8Bytes } from '../../base/bytes.ts';
 import type { RefusedError } from '../../base/errors.ts';
 import { FULL_TABLE_CODE, type Logger, sleep } from '../../base/ports.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import type { Write } from '../options/types.ts';
 import { isRefusal } from '../request/outcome.ts';
 import { type Primitives, type WriteContext, writeWithRetry } from './steps.ts';

@@ -12,7 +12,7 @@ import { LockLostError, type RefusedError, UsageError } from '../../base/errors.
 import { LOCK_NAME_PATTERN } from '../../base/limits.ts';
 import { sleep } from '../../base/ports.ts';
 import { rejectGenerator } from '../callbacks.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import { checkNoOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';

@@ -11,9 +11,10 @@
 import { UsageError } from '../../base/errors.ts';
 import { type Clock, sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { isHistoryTrimmed, type KvSnapshot, readSnapshot } from '../data/listing.ts';
+import { type KvSnapshot, readSnapshot } from '../data/listing.ts';
 import { checkSignal, formatValue } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
+import { isHistoryTrimmed } from '../request/listing-restarts.ts';
 import type { Reader } from '../request/reader.ts';
 import { RETRY_DELAY_MS } from '../request/retry.ts';
 import { isRetryable, linkedController } from './steps.ts';

@@ -8,7 +8,7 @@ import { whenAborted } from '../callbacks.ts';
 import type { ListedLog, ReadResult } from '../data/append-log.ts';
 import type { KeyValues } from '../data/kv.ts';
 import type { LogRecord } from '../data/log-record.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import type {
   ListOptions,
   LockOptions,

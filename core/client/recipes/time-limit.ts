@@ -2,8 +2,8 @@
 
 import { BrambleError, UsageError } from '../../base/errors.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import { formatValue } from '../options/arguments.ts';
+import type { LockHandle } from '../options/lock-handle.ts';
 import { linkedController } from './steps.ts';
 
 /** A job or a record handler exceeded its `timeLimitMs`, so its work does not count as done. */

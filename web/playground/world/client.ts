@@ -7,7 +7,7 @@
 
 import { BrambleError } from '#core/base/errors.ts';
 import { Client } from '#core/client/client.ts';
-import type { LockHandle } from '#core/client/lock/lock-handle.ts';
+import type { LockHandle } from '#core/client/options/lock-handle.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 import { decodeRequest, MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
 import type { DriftingClock } from '#sim/world/clock.ts';

@@ -15,7 +15,7 @@ import { RefusedError } from '../../../base/errors.ts';
 import type { Timer } from '../../../base/ports.ts';
 import { runCallback, whenAborted } from '../../callbacks.ts';
 import type { LogRecord } from '../../data/log-record.ts';
-import type { LockHandle } from '../../lock/lock-handle.ts';
+import type { LockHandle } from '../../options/lock-handle.ts';
 import type { Write } from '../../options/types.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { explainFullTable, releaseQuietly } from '../steps.ts';

@@ -9,13 +9,13 @@ import type { RefusedError } from '../../../base/errors.ts';
 import { BATCH_WRITES_MAX } from '../../../base/limits.ts';
 import { awaitGapCallback } from '../../callbacks.ts';
 import type { ReadResult } from '../../data/append-log.ts';
+import { refusalForGap, refusalForLost } from '../../data/gap-errors.ts';
 import { cursorAt, type LogRecord } from '../../data/log-record.ts';
 import type { Write } from '../../options/types.ts';
 import { describeLost, isRefusal, lostOf } from '../../request/outcome.ts';
 import { THOROUGH_BYTES } from '../consumer-history.ts';
 import { locatePosition, parseCursor, positionAfter, positionAfterLost } from '../consumer-position.ts';
 import { gapError } from '../consumer-run.ts';
-import { refusalForGap, refusalForLost } from '../gap-errors.ts';
 import { type Admission, DELAYED_JOBS_MAX } from './admission.ts';
 import { GAP_REMEDY } from './backlog.ts';
 import {

@@ -3,7 +3,7 @@
 import { CODES } from '../../../base/codes.ts';
 import { RefusedError } from '../../../base/errors.ts';
 import { BATCH_WRITES_MAX } from '../../../base/limits.ts';
-import type { LockHandle } from '../../lock/lock-handle.ts';
+import type { LockHandle } from '../../options/lock-handle.ts';
 import { releaseQuietly, writeWithRetry } from '../steps.ts';
 import { noSuchQueue, readBacklog } from './backlog.ts';
 import { type Queue, type QueueView, type Retries, readView } from './layout.ts';

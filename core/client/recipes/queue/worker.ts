@@ -4,7 +4,7 @@ import { LockLostError, type RefusedError, UnknownOutcomeError, UsageError } fro
 import { type Logger, WORKER_CODE } from '../../../base/ports.ts';
 import { awaitNotification, rejectGenerator, runCallback } from '../../callbacks.ts';
 import type { LogRecord } from '../../data/log-record.ts';
-import type { LockHandle } from '../../lock/lock-handle.ts';
+import type { LockHandle } from '../../options/lock-handle.ts';
 import type { LockOptions, Write } from '../../options/types.ts';
 import { checkNoOptions } from '../../options/validate-names.ts';
 import { afterDoubt } from '../../request/indefinite-errors.ts';

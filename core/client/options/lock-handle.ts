@@ -1,4 +1,4 @@
-/** The public interface of a held lock. lock.ts implements it. */
+/** The public interface of a held lock. lock/lock.ts implements it. */
 
 import type { LockMode } from '../../state-machine/commands.ts';
 
