@@ -87,10 +87,20 @@ function gapHandler(call: Call, gaps: RefusedError[] = []): ((error: RefusedErro
 const identityOf = (cursor: string): string => cursor.slice(cursor.indexOf('@'));
 export const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
 
-const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
+type Encoder = (record: LogRecord) => Uint8Array;
+
+const lineOf: Encoder = (record) => jsonLine(entryOf(record));
+
+const DOWNLOAD_ENCODERS = new Map<Form, Encoder>([
   [TEXT, ({ data }) => recordLine(data)],
   [BYTES, ({ data }) => data],
-  [LINES, memoize((record) => jsonLine(entryOf(record)))],
+  [LINES, lineOf],
+]);
+
+/** The followers of a log share its records. A download has its own, for which a cache would double the cost. */
+const STREAM_ENCODERS = new Map<Form, Encoder>([
+  ...DOWNLOAD_ENCODERS,
+  [LINES, memoize(lineOf)],
   [
     EVENTS,
     memoize((record) => Buffer.from(eventText({ id: idBefore(record.cursor), data: entryOf(record) }))),
@@ -236,13 +246,13 @@ async function* linesWithGaps(call: Call, start: ReadStart): AsyncGenerator<Uint
   const gapLines = () => gaps.splice(0).map((error) => jsonLine({ gap: problemOf(error).body }));
   for await (const record of recordsOf(call, start, false, call.request.signal, gapHandler(call, gaps))) {
     if (gaps.length > 0) yield* gapLines();
-    yield jsonLine(entryOf(record));
+    yield lineOf(record);
   }
   yield* gapLines();
 }
 
 async function send(call: Call, form: Form, start: ReadStart, writer: StreamWriter): Promise<void> {
-  const encode = ENCODERS.get(form) as (record: LogRecord) => Uint8Array;
+  const encode = STREAM_ENCODERS.get(form) as Encoder;
   for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, writer.signal)) {
     await writer.write(encode(record));
   }
@@ -289,7 +299,7 @@ async function read(call: Call): Promise<Outcome> {
   if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
   if (call.get(REPORT_GAPS)) return { headers, chunks: () => linesWithGaps(call, start) };
   const records = () => recordsOf(call, start, false, call.request.signal);
-  const encode = ENCODERS.get(form);
+  const encode = DOWNLOAD_ENCODERS.get(form);
   return {
     headers,
     chunks: () => (encode ? mapAsync(records(), encode) : jsonArray(mapAsync(records(), entryOf))),
