@@ -80,7 +80,9 @@ export class Move {
       const from = this.#nameOf(holder);
       if (to !== null && isNamed(holder, to, nodes)) {
         const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
-        return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
+        const place = isDoubtful ? await this.#untilStarted(holder, holder, lock) : from;
+        if (named !== this.#options.name) await this.#untilDependentsStarted(holder, named, place);
+        return { from, to: place };
       }
       const target = this.#chooseTarget(view, from);
       await this.#requireMovableGroup();
@@ -97,10 +99,14 @@ export class Move {
           ? this.#checkAndHandOver(holder, target, lock)
           : this.#handOver(holder, target, lock);
       const place = await moved;
-      const failure = await this.#group.findFailedStart(target, named);
-      if (failure !== null) throw this.#error(`it now runs on ${place}, but ${failure}; see bramble status`);
+      await this.#untilDependentsStarted(target, named, place);
       return { from, to: place };
     });
+  }
+
+  async #untilDependentsStarted(holder: Holder | Waiter, named: string, place: string): Promise<void> {
+    const failure = await this.#group.findFailedStart(holder, named);
+    if (failure !== null) throw this.#error(`it now runs on ${place}, but ${failure}; see bramble status`);
   }
 
   /** Only prepares the standby that takes over when the holder's unit stops, which the caller is about to cause. */

@@ -65,6 +65,23 @@ linuxTest('a dependent starts after its primary’s probe, stops before it, and 
   await eventually(() => read().includes('web stops'), 'the dependent stops when its primary dies');
 });
 
+linuxTest('a move of a dependent to its primary’s node succeeds only if it runs there', async (t) => {
+  const server = await startServer(t);
+  const start = (name: string, node: string, ...flags: string[]) =>
+    server.start(['elect', name, '--client-name', node, ...flags, '--', 'sh', '-c', 'echo runs; sleep 600']);
+  const elsewhere = start('web', 'b', '--with', 'db');
+  await eventually(() => elsewhere.stderr.includes('it waits for db'), 'the dependent waits');
+  await start('db', 'a').line(/runs/);
+  await eventually(async () => {
+    const { code, stderr } = await server.run(['move', 'web', 'a']);
+    t.is(code, 1);
+    return String(stderr).includes('its dependent web is not ready there');
+  }, 'the primary has joined the group');
+
+  await start('web', 'a', '--with', 'db').line(/runs/);
+  await eventually(async () => (await server.run(['move', 'web', 'a'])).code === 0, 'the move succeeds');
+});
+
 linuxTest('the stop command of the failover unit ends a plain command after its dependents', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
