@@ -18,6 +18,8 @@ const MONTHS = 'january february march april may june july august september octo
 const UNIX_TIME = /^(?:(\d{9,10})(?:[.,](\d+))?|(\d{10})(\d{3})(?:\d{3}|\d{6}|[.,]\d+)?)$/;
 const WEEKDAY = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,? /;
 const COMPACT = /^((?:19|20)\d\d)(\d\d)(\d\d)(?:[t _-]?(\d\d)(\d\d)(\d\d)?(z|[+-]\d{4})?)?$/;
+/** Weather services write hours in this way. As a Unix time, each of them would be after May 2032. */
+const COMPACT_HOUR = /^(?:19[7-9]|20\d)\d(?:0[1-9]|1[0-2])[0-3]\d[0-2]\d$/;
 const CLOCK =
   /(?:t|_|,? (?:at )?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap])\.?m\.?)? ?(z|(?:utc|gmt)(?![+-])|(?:utc|gmt)?[+-]\d\d?(?::?\d\d)?)?$/;
 const NUMERIC_DATE = /^(\d{1,4})([-/.]) ?(\d\d?)\2 ?(\d{1,4})\.?$/;
@@ -66,6 +68,8 @@ export class DateReader {
 
   #parse(text: string): number {
     if (text.length > 64) throw notADate();
+    if (COMPACT_HOUR.test(text) && 1_000 * Number(text) > Date.now() + 24 * HOUR_MS)
+      return this.#parse(`${text}00`);
     const unix = UNIX_TIME.exec(text);
     if (unix !== null) return 1_000 * Number(unix[1] ?? unix[3]) + millisecondsOf(unix[2] ?? unix[4]);
     const spelled = text

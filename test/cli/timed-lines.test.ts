@@ -27,8 +27,8 @@ test('dates are read as people write them', (t) => {
   ];
   for (const text of spellings) t.deepEqual(readAll([text]), ['2027-01-31T13:05:00.000Z'], String(text));
   t.deepEqual(
-    readAll(['2027-01-30 24:00', '1/31/2027 12:00 AM', '20270131']),
-    Array(3).fill('2027-01-30T23:00:00.000Z'),
+    readAll(['2027-01-30 24:00', '1/31/2027 12:00 AM', '20270131', '2027013100']),
+    Array(4).fill('2027-01-30T23:00:00.000Z'),
   );
   t.deepEqual(readAll(['01/02/2027 00:00Z'], 'mdy'), readAll(['02/01/27 00:00Z'], 'dmy'));
 });
