@@ -1,7 +1,7 @@
 ---
 namespace: bramble
 name: cluster
-version: 0.16.0
+version: 0.17.0
 readme: ../docs/operations/ansible-collection.md
 authors: [The bramble authors]
 description: Deploys and operates bramble, a lock, log and key-value service for Raspberry Pi clusters

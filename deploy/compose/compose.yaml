@@ -5,7 +5,7 @@ name: bramble
 
 # The image's entry point is the init process tini, so no service needs `init: true`.
 x-bramble: &bramble
-  image: ${BRAMBLE_IMAGE:-localhost/bramble:0.16.0}
+  image: ${BRAMBLE_IMAGE:-localhost/bramble:0.17.0}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

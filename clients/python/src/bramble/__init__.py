@@ -55,7 +55,7 @@ from ._recipes._queue_worker import AsyncWorkContext, WorkContext
 from ._recipes._services import AsyncRegistration, Instance, Registration, ServiceState
 from ._testing import TestServer, pytest_addoption  # noqa: F401
 
-__version__ = "0.16.0"
+__version__ = "0.17.0"
 __all__ = [
     "AccessDenied",
     "Add",
