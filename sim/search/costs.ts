@@ -4,6 +4,7 @@
  * unless a deliberate rule causes it. A release empties the list.
  */
 
+import { IDLE_AFTER_MS, TRICKLE_REQUESTS_MAX } from '../../core/base/limits.ts';
 import { type Finding, type Measure, worseBy } from '../grid/comparison.ts';
 import type { Situation } from './situations.ts';
 
@@ -15,7 +16,20 @@ export interface Cost {
   readonly limits: Partial<Record<Measure, (released: number) => number>>;
 }
 
-const COSTS: readonly Cost[] = [];
+const COSTS: readonly Cost[] = [
+  {
+    cause: 'A trickle of requests leaves the cluster idle, so a failover takes half a second.',
+    appliesTo: (situation) =>
+      situation.type === 'calls' &&
+      situation.load.type === 'steady' &&
+      situation.load.perSecond * IDLE_AFTER_MS <= TRICKLE_REQUESTS_MAX * 1_000 &&
+      situation.changes.some(
+        (change) =>
+          change.type === 'leader-off' || (change.type === 'fault' && change.name === 'dead-leader'),
+      ),
+    limits: { writeWaitMs: (released) => released + 400, loadWaitMs: (released) => released + 400 },
+  },
+];
 
 /** Returns the cause of the first known cost whose limit covers a finding. */
 export function listedCause(
