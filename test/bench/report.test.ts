@@ -93,14 +93,9 @@ test('updatePage: counts the failed attempts of one system in one line', (t) => 
 /** bramble has twice etcd's figure in every row, and the same as NATS. */
 const SUMMARY_ROWS = Object.entries({
   'lock-64': 'perSecond',
-  'append-64': 'perSecond',
-  'read-64': 'perSecond',
-  'append-64k': 'megabytesPerSecond',
+  'append-paced': 'p50Ms',
   'scan-64k': 'megabytesPerSecond',
   'failover-idle': 'outageMs',
-  idle: 'leaderPercent',
-  'idle-holders': 'leaderPercent',
-  'work-16': 'perSecond',
   'memory-loaded': 'privateMebibytes',
 }).map(([id, metric]) => {
   const samples = (value: number): Sample[] => [{ [metric]: value, residentMebibytes: 3 * value }];
@@ -114,7 +109,7 @@ test('updateReadme: replaces the summary, but only if the results have all its f
   const readme = updateReadme(README, results) as string;
   t.true(readme.startsWith('# Title\n\nThese') && readme.endsWith('.\n\n## Limits\n\nKept.\n'));
   t.notRegex(readme, /obsolete|\| old|idle node/);
-  t.regex(readme, /over loopback.*^\| large appends in MB\/s \| 20 \| 10 \| 21 \|$/ms);
+  t.regex(readme, /over loopback.*^\| reads of large records, in MB\/s \| 20 \| 10 \| 21 \|$/ms);
   t.is(updateReadme(readme, results), readme);
 });
 
@@ -124,7 +119,7 @@ test('updateReadme: shows the large records on links of 1 Gbit/s if the run has 
   );
   t.regex(
     updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...limited] }) ?? '',
-    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s/s,
+    /large records on links of 1 Gbit\/s, in MB\/s \| 7 \| 8 /,
   );
   const skipped = limited.map((each) => ({ ...each, series: [] }));
   t.notRegex(updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...skipped] })!, /Gbit/);
@@ -151,9 +146,9 @@ test('mergeResults: rows of a partial run replace their namesakes, and both page
   );
   t.is(page.match(/Other processes/g)?.length, 1);
   const readme = updateReadme(README, merged) ?? '';
-  t.is(readme.match(/† \| 6 \| 3 \|/g)?.length, 3);
-  t.regex(readme, /25 MB\/s.*ten per second.*Rows with † are from a run of their own/s);
-  t.notRegex(updateReadme(README, whole) ?? '†', /†|25 MB|ten per second/);
+  t.is(readme.match(/† \| 6 \| 3 \|/g)?.length, 1);
+  t.regex(readme, /Rows with † are from a run of their own.*ten per second/s);
+  t.notRegex(updateReadme(README, whole) ?? '†', /†/);
   t.throws(() => mergeResults(whole, { ...whole, network: 'bridge' }), { message: /different networks/ });
 });
 
@@ -195,7 +190,7 @@ test('comparisonTable: adds columns for NATS, and shows the memory of the larges
 test('updateReadme: shows what a node needs, and says which kind of memory each figure is', (t) => {
   const node = row('idle-node', { bramble: [{ nodePercent: 3.3, privateMebibytes: 97 }] });
   const readme = updateReadme(README, { ...RESULTS, network: 'bridge', rows: [...SUMMARY_ROWS, node] }) ?? '';
-  t.regex(readme, /private memory.* \| 20 \| 10 \| 21 \|\n.*resident memory.* \| 60 \| 30 \| 63 \|$/m);
+  t.regex(readme, /private memory.* \| 20 \| 10 \| 21 \|$/m);
   t.regex(readme, /Ethernet-sized.*3\.3 % of a core and 97 MiB of private memory/s);
 });
 
