@@ -107,7 +107,7 @@ test('updateReadme: replaces the summary, but only if the results have all its f
   t.is(updateReadme(README, { ...RESULTS, rows: SUMMARY_ROWS.slice(1) }), null);
   const results = { ...RESULTS, rows: SUMMARY_ROWS };
   const readme = updateReadme(README, results) as string;
-  t.true(readme.startsWith('# Title\n\nThese') && readme.endsWith('.\n\n## Limits\n\nKept.\n'));
+  t.true(readme.startsWith('# Title\n\nThese') && readme.endsWith('|\n\n## Limits\n\nKept.\n'));
   t.notRegex(readme, /obsolete|\| old|idle node/);
   t.regex(readme, /over loopback.*^\| reads of large records, in MB\/s \| 20 \| 10 \| 21 \|$/ms);
   t.is(updateReadme(readme, results), readme);
