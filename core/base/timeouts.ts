@@ -245,8 +245,6 @@ export const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
 export const UPLINK_IDLE_MS = 200;
 /** A link that has delayed fragments gets no large datagrams for this long. */
 export const SLOW_LINK_REMEMBERED_MS = 1_000;
-/** A link that has carried fragments quickly gets large pages of records for this long. */
-export const FAST_LINK_REMEMBERED_MS = 1_000;
 /** How much later than another a fragment may arrive, where no measurement applies. */
 export const REORDERING_DEFAULT_MS = RESEND_MIN_MS / 4;
 /** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */

@@ -9,14 +9,8 @@
  *   the reordering that the path has shown.
  */
 
-import {
-  FAST_LINK_REMEMBERED_MS,
-  FRAGMENT_WINDOW_START,
-  QUEUE_DELAY_MS,
-  REORDERING_DEFAULT_MS,
-} from '../base/limits.ts';
+import { FRAGMENT_WINDOW_START, REORDERING_DEFAULT_MS } from '../base/limits.ts';
 import { SmoothedTime } from '../base/smoothing.ts';
-import { FAST_LINK_FRAGMENTS } from './bulk-path.ts';
 import {
   ACKNOWLEDGED,
   type Arrival,
@@ -51,7 +45,6 @@ export class Flight {
   readonly #uplink: Uplink | undefined;
   /** The shortest round trip so far: the one with empty queues. */
   #minRoundTripMs = Number.POSITIVE_INFINITY;
-  #fastAt = Number.NEGATIVE_INFINITY;
   /** The latest transmission that has arrived. */
   #newest: Arrival = { order: 0, roundTripMs: 0 };
   /** The same among the fragments that were sent only once. */
@@ -72,19 +65,6 @@ export class Flight {
   /** Whether another fragment would cause too long a delay. */
   get isFull(): boolean {
     return this.#uplink !== undefined && this.count + 1 > this.#delayWindow.size;
-  }
-
-  /** Whether the path has recently carried fragments at the rate of a fast link. */
-  isFast(nowMs: number): boolean {
-    return nowMs < this.#fastAt + FAST_LINK_REMEMBERED_MS;
-  }
-
-  /** A slow link may let a few fragments pass at once, so only an acknowledgement of many shows a rate. */
-  #recordRate(arrived: readonly SentFragment[], nowMs: number): void {
-    const [first] = arrived;
-    if (first === undefined || arrived.length < FRAGMENT_WINDOW_START) return;
-    const elapsedMs = nowMs - (first.original ?? first).sentAt;
-    if (arrived.length * QUEUE_DELAY_MS >= FAST_LINK_FRAGMENTS * elapsedMs) this.#fastAt = nowMs;
   }
 
   /** The share of the round trip that fragments spend in queues. */
@@ -152,7 +132,6 @@ export class Flight {
       const { ahead, uplinkAhead } = arrived[0] as SentFragment;
       this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
       this.roundTrip.sample(roundTripMs);
-      this.#recordRate(arrived, nowMs);
       this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, count);
       const sample = { baseline: this.#uplinkBaseline, roundTripMs, ahead: uplinkAhead };
       this.#uplink?.acknowledged(newestSentOnce.uplinkOrder, sample);

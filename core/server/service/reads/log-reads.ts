@@ -27,11 +27,10 @@ export async function readPage(
   log: LogInfo,
   from: number,
   body: ReadLogBody,
-  bytesMax = PAGE_BYTES_MAX,
 ): Promise<RecordPage> {
   const to = Math.min(log.count, from + pageRecords(body));
   try {
-    return await critical(() => storage.readRecords(log.id, { from, to, bytesMax }));
+    return await critical(() => storage.readRecords(log.id, { from, to, bytesMax: PAGE_BYTES_MAX }));
   } catch (error) {
     // Such a read only locates an offset, as each consumer does with the log's start.
     if (body.limit === 0 && error instanceof DamagedRecordsError) return { records: [], times: [] };

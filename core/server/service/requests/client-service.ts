@@ -16,7 +16,7 @@ import type { DeferredReleases } from '../proposals/deferred-releases.ts';
 import type { ReadBody, Reads } from '../reads/reads.ts';
 import type { RequestGuard } from '../responses/request-guard.ts';
 import type { Responder } from '../responses/responder.ts';
-import { type Caller, recordBytesFor } from '../responses/response-sender.ts';
+import type { Caller } from '../responses/response-sender.ts';
 import { type ServingSource, servesRequest } from '../responses/serving-state.ts';
 import type { TimeGaps } from '../retention/time-gaps.ts';
 import type { SessionActivity } from '../sessions/session-activity.ts';
@@ -167,13 +167,8 @@ export class ClientService {
       if (typeof result === 'string') responder.refuse(caller, CODES.trimmed, result);
       else responder.respond(caller, result);
     };
-    const fail = (error: unknown): void => guard.failed(caller, error);
-    handlers.backups.serve(
-      `${caller.remote.boot} ${caller.request}`,
-      body,
-      done,
-      fail,
-      recordBytesFor(caller),
+    handlers.backups.serve(`${caller.remote.boot} ${caller.request}`, body, done, (error) =>
+      guard.failed(caller, error),
     );
   }
 

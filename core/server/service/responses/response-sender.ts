@@ -10,12 +10,7 @@
 import { discard } from '../../../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import type { DamagedRecordsError } from '../../../base/errors.ts';
-import {
-  DATAGRAM_BYTES_ACCEPTED,
-  DATAGRAM_BYTES_MAX,
-  LARGE_PAGE_BYTES_MAX,
-  PAGE_BYTES_MAX,
-} from '../../../base/limits.ts';
+import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
 import type { ResponseBody } from '../../../wire/client-messages.ts';
@@ -27,10 +22,6 @@ export interface Caller {
   readonly request: number;
   readonly attempt: number;
 }
-
-/** How many bytes of a log's records one response to this caller may carry. */
-export const recordBytesFor = ({ remote }: Caller): number =>
-  remote.takesLargeMessages === true ? LARGE_PAGE_BYTES_MAX : PAGE_BYTES_MAX;
 
 /** A refusal that names no leader. */
 export const refusal = (code: Code, reason: Reason): ResponseBody => ({
