@@ -111,4 +111,4 @@
       ansible.builtin.include_role:
         name: bramble
         tasks_from: left-to-do
-      when: inventory_hostname in groups['bramble']
+      when: (bramble_missing_lines | default([]) + bramble_key_lines | default([])) | length > 0
