@@ -104,7 +104,8 @@ step('a dependent starts beside its primary, with its first files from another n
 step('bramble move of the dependent moves both, and stops it first', async (t) => {
   const [former, starts] = [await together(), await countStarts(t)];
   const target = nodes.findLast((node) => node !== former)!;
-  t.regex(await bed.on(former, `bramble move recorder ${target.name}`), new RegExp(`runs on ${target.name}`));
+  const moved = JSON.parse(await bed.on(former, `bramble move recorder ${target.name} --json`));
+  t.like(moved, { from: former.name, to: target.name });
   t.is(await together(), target);
   await record(t, target);
   t.is(await countStarts(t), starts + 1);
