@@ -329,6 +329,8 @@ export interface NodeReport {
   readonly locks: readonly LockView[] | null;
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
+  /** The age of `scenario`. */
+  readonly scenarioMsAgo?: number;
   /** The number of expired leases, and of writes refused for a stale fencing token, since the server started. */
   readonly leaseExpiries: number;
   readonly lateAppendsRefused: number;

@@ -136,6 +136,7 @@ const report = z.object({
       paused: z.optional(z.object({ lock: text, token: number, client: text })),
     }),
   ),
+  scenarioMsAgo: z.optional(number),
   leaseExpiries: number,
   lateAppendsRefused: number,
   incidents: list(

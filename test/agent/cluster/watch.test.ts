@@ -57,6 +57,15 @@ test('Watch: a poll finishes even while the agent’s own server does not respon
   t.pass();
 });
 
+const scenario = (state: ScenarioView['state']): ScenarioView => ({
+  name: 'leader-killed',
+  state,
+  text: 'kills n1',
+  violations: 0,
+  recoveredAfterMs: null,
+  operations: { ok: 1, refused: 0, unknown: 0 },
+});
+
 test('Watch: soon forgets a running scenario that no longer reports, but keeps a verdict', (t) => {
   const clock = new ManualClock(0);
   const watch = new Watch({
@@ -67,14 +76,6 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
     server: { ...UNRESPONSIVE, recent: new MetricsWindow(1) } as unknown as LocalServer,
     otherAgents: { latestReports: [], ownUrl: null } as unknown as OtherAgents,
   });
-  const scenario = (state: ScenarioView['state']): ScenarioView => ({
-    name: 'leader-killed',
-    state,
-    text: 'kills n1',
-    violations: 0,
-    recoveredAfterMs: null,
-    operations: { ok: 1, refused: 0, unknown: 0 },
-  });
   watch.setScenario(scenario('running'));
   clock.advance(10_000);
   t.is(watch.scenario?.state, 'running', 'a busy machine may delay its report');
@@ -83,6 +84,30 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
   watch.setScenario(scenario('passed'));
   clock.advance(60_000);
   t.is(watch.scenario?.state, 'passed');
+});
+
+test('Watch: forgets the report of a run that has since reported to another agent', (t) => {
+  const clock = new ManualClock(0);
+  const latestReports = [];
+  const watch = new Watch({
+    node: 'n1',
+    clock,
+    url: () => null,
+    faults: async () => [],
+    server: { ...UNRESPONSIVE, recent: new MetricsWindow(1) } as unknown as LocalServer,
+    otherAgents: { latestReports, ownUrl: null } as unknown as OtherAgents,
+  });
+  watch.setScenario(scenario('passed'));
+  clock.advance(5_000);
+  t.is(watch.report().scenarioMsAgo, 5_000);
+  const isKeptBeside = (name: string, scenarioMsAgo: number, msAgo: number): boolean => {
+    latestReports[0] = { report: { scenario: { ...scenario('passed'), name }, scenarioMsAgo }, msAgo };
+    return watch.scenario !== null;
+  };
+  t.true(isKeptBeside('lab', 0, 0), 'another run');
+  t.true(isKeptBeside('leader-killed', 6_000, 0), 'an earlier report');
+  t.true(isKeptBeside('leader-killed', 0, 6_000), 'the report of an agent that has stopped');
+  t.false(isKeptBeside('leader-killed', 500, 500));
 });
 
 /** Starts two observations of the faults, which end when the test answers them. */
