@@ -261,6 +261,7 @@ async function keyboard({ t, user, open, picture }: Visit): Promise<void> {
   await user.press('Enter', button('Kill n1 for 20 s'));
   await user.sees(answer('n1 killed, for 20 s.'));
   await user.sees(server('n1', 'down'));
+  await picture('begun');
   t.true(await isAllInSight(), 'when the fault has begun');
 
   const faults = ['n2', 'n3'].map((node) => faultView({ id: `${node}-a`, kind: 'kill', node, peer: null }));
