@@ -21,13 +21,16 @@ export const BACKUP: Command = {
   words: ['backup'],
   summary: 'Back up all logs, keys and settings to a file',
   details: [
-    'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An earlier backup of the same cluster, or an empty file, is replaced when the new backup is complete. A later backup, or one of another cluster, such as one from before a restore, is renamed to FILE.CLUSTER_ID. Any other file is refused.',
+    'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An earlier backup of the same cluster, or an empty file, is replaced when the new backup is complete. Until then the new one is FILE.new, so the disk needs room for both. A later backup, or one of another cluster, such as one from before a restore, is renamed to FILE.CLUSTER_ID. Any other file is refused.',
     'Use --data if the cluster has permanently lost its quorum. It backs up the state of one stopped server, which may lack the latest writes. Its data is not modified.',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [DIRECTORY_FLAG, ...CLIENT_FLAGS],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 a server is running on the --data directory.'],
+  exitNotes: [
+    '1 a server is running on the --data directory.',
+    '4 refused, or FILE cannot be written; stderr says why.',
+  ],
   examples: [
     'bramble backup /mnt/usb/bramble.backup',
     'sudo bramble backup last.backup --data /var/lib/bramble',

@@ -153,7 +153,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Read from the oldest record, or since the time that the error names. `--skip-gaps`, `onGap`, `on_gap` and `?skip-gaps` continue by themselves. Raise the retention if readers fall behind.',
   ),
   'history-trimmed': row(
-    'The servers have compacted the changes since the requested revision, or the cursor is from another cluster.',
+    'The servers have compacted the changes since the requested revision, or the cursor or revision is from another cluster.',
     'List the keys again, and watch from that listing’s cursor. `kv.watch` does so automatically, but with `since` it needs `keys` or `onGap`.',
   ),
   'lease-ended': row(

@@ -32,7 +32,10 @@ const RECENT_CHANGES_MAX = (KV_CHANGES_KEPT / 4) * 3;
 
 /** A change that `kv.watch` yields. */
 export interface WatchedChange extends KvChange {
-  /** The revision together with the cluster's id. Pass it as `since` to resume after this change. */
+  /**
+   * The revision together with the cluster's id. Pass it as `since` to resume after this change. `JSON.stringify` keeps
+   * it, but it is not enumerable, so a spread and `structuredClone` do not.
+   */
   readonly cursor: string;
 }
 
