@@ -146,9 +146,9 @@ function writeSchema(verb: Verb) {
   const { summary, target, required, optional }: VerbRow = VERBS[verb];
   const shape: Record<string, z.ZodType> = { [verb]: target === 'key' ? Key : Name };
   for (const field of required) shape[field] = FIELDS[field];
-  for (const field of optional) shape[field] = FIELDS[field].optional();
-  // JSON has no bytes.
+  // JSON has no bytes. The order matters, because a generated client may take the fields by position.
   if ('data' in shape) shape.encoding = z.enum(['base64'], '"base64"').optional();
+  for (const field of optional) shape[field] = FIELDS[field].optional();
   const id = `${verb.charAt(0).toUpperCase()}${verb.slice(1)}Write`;
   return z.strictObject(shape).meta({ id, description: `${summary}.` });
 }
