@@ -2,7 +2,7 @@
 
 import type { KvChange, WatchedChange } from 'bramble';
 import * as z from 'zod';
-import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
+import { jsonArray, jsonLines } from '../http/collections.ts';
 import type { Outcome } from '../http/messages.ts';
 import { badRequest } from '../http/problem.ts';
 import { Entry, KeyCursor, KeyEventId, Prefix } from '../http/schemas.ts';
@@ -35,14 +35,13 @@ async function list(call: Call): Promise<Outcome> {
     onProgress: (bytes) => call.parts.listings.account(signal, bytes),
   });
   await call.parts.keyEventIds.update();
-  const items = () => mapAsync(snapshot.entries, toEntry);
   return {
     headers: {
       'content-type': form.type,
       'bramble-revision': String(snapshot.revision),
       'bramble-cursor': call.parts.keyEventIds.of(snapshot),
     },
-    chunks: () => (form === LINES ? mapAsync(items(), jsonLine) : jsonArray(items())),
+    chunks: () => (form === LINES ? jsonLines : jsonArray)(snapshot.entries, toEntry),
   };
 }
 

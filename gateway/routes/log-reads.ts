@@ -3,7 +3,7 @@
 import { CODES, type LogRecord, type ReadOptions, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
 import { recordLine } from '../../host/io/record-text.ts';
-import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
+import { jsonArray, jsonLine, jsonLines, mapAsync } from '../http/collections.ts';
 import type { Outcome, Stream } from '../http/messages.ts';
 import { badRequest, problemOf, refused } from '../http/problem.ts';
 import { decimal, Instant, LogEntry, NonNegativeInteger, RecordEventId, Switch } from '../http/schemas.ts';
@@ -89,18 +89,11 @@ export const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 1
 
 type Encoder = (record: LogRecord) => Uint8Array;
 
-const lineOf: Encoder = (record) => jsonLine(entryOf(record));
-
-const DOWNLOAD_ENCODERS = new Map<Form, Encoder>([
+/** The followers of a log share its records, and so their JSON. */
+const ENCODERS = new Map<Form, Encoder>([
   [TEXT, ({ data }) => recordLine(data)],
   [BYTES, ({ data }) => data],
-  [LINES, lineOf],
-]);
-
-/** The followers of a log share its records. A download has its own, for which a cache would double the cost. */
-const STREAM_ENCODERS = new Map<Form, Encoder>([
-  ...DOWNLOAD_ENCODERS,
-  [LINES, memoize(lineOf)],
+  [LINES, memoize((record) => jsonLine(entryOf(record)))],
   [
     EVENTS,
     memoize((record) => Buffer.from(eventText({ id: idBefore(record.cursor), data: entryOf(record) }))),
@@ -241,18 +234,18 @@ async function* recordsOf(
   throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
 }
 
-async function* linesWithGaps(call: Call, start: ReadStart): AsyncGenerator<Uint8Array> {
+async function* entriesWithGaps(call: Call, start: ReadStart): AsyncGenerator<object> {
   const gaps = [...start.gaps];
-  const gapLines = () => gaps.splice(0).map((error) => jsonLine({ gap: problemOf(error).body }));
+  const gapEntries = () => gaps.splice(0).map((error) => ({ gap: problemOf(error).body }));
   for await (const record of recordsOf(call, start, false, call.request.signal, gapHandler(call, gaps))) {
-    if (gaps.length > 0) yield* gapLines();
-    yield lineOf(record);
+    if (gaps.length > 0) yield* gapEntries();
+    yield entryOf(record);
   }
-  yield* gapLines();
+  yield* gapEntries();
 }
 
 async function send(call: Call, form: Form, start: ReadStart, writer: StreamWriter): Promise<void> {
-  const encode = STREAM_ENCODERS.get(form) as Encoder;
+  const encode = ENCODERS.get(form) as Encoder;
   for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, writer.signal)) {
     await writer.write(encode(record));
   }
@@ -297,13 +290,14 @@ async function read(call: Call): Promise<Outcome> {
     ...(start.untimed !== undefined && { 'bramble-untimed': String(start.untimed) }),
   };
   if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
-  if (call.get(REPORT_GAPS)) return { headers, chunks: () => linesWithGaps(call, start) };
-  const records = () => recordsOf(call, start, false, call.request.signal);
-  const encode = DOWNLOAD_ENCODERS.get(form);
-  return {
-    headers,
-    chunks: () => (encode ? mapAsync(records(), encode) : jsonArray(mapAsync(records(), entryOf))),
-  };
+  return { headers, chunks: () => download(call, form, start) };
+}
+
+function download(call: Call, form: Form, start: ReadStart): AsyncIterable<Uint8Array> {
+  if (call.get(REPORT_GAPS)) return jsonLines(entriesWithGaps(call, start), (entry) => entry);
+  const records = recordsOf(call, start, false, call.request.signal);
+  if (form === LINES) return jsonLines(records, entryOf);
+  return form === ARRAY ? jsonArray(records, entryOf) : mapAsync(records, ENCODERS.get(form) as Encoder);
 }
 
 export const LOG_READ_ROUTES: readonly Route[] = [

@@ -2,6 +2,7 @@
 
 import { Readable } from 'node:stream';
 import test from 'ava';
+import { cancellableItems } from '#core/client/data/cancellable-iterator.ts';
 import { A, type FakeServers, oneServer, pass, scene, settled, willing } from '../support/fake-servers.ts';
 
 const quiet = willing({
@@ -48,4 +49,29 @@ test('cancellableIterator: when the caller’s signal aborts, the iterator rejec
   const next = client.tail('log', { follow: true, signal: stop.signal }).next();
   stop.abort(new Error('enough'));
   await t.throwsAsync(settled(clock, next), { message: 'enough' });
+});
+
+async function* twoBatches() {
+  yield [1, 2, 3];
+  yield [4];
+}
+
+test('cancellableItems: calls that overlap get the items of all batches in order', async (t) => {
+  const items = cancellableItems(undefined, twoBatches);
+  const steps = await Promise.all(Array.from({ length: 6 }, () => items.next()));
+  t.deepEqual(
+    steps.map(({ value }) => value),
+    [1, 2, 3, 4, undefined, undefined],
+  );
+});
+
+test('cancellableItems: an abort or a close ends it in the middle of a batch', async (t) => {
+  const stop = new AbortController();
+  const aborted = cancellableItems(stop.signal, twoBatches);
+  const closed = cancellableItems(undefined, twoBatches);
+  await Promise.all([aborted.next(), closed.next()]);
+  stop.abort(new Error('enough'));
+  await t.throwsAsync(aborted.next(), { message: 'enough' });
+  await closed.return();
+  for (const items of [aborted, closed]) t.like(await items.next(), { done: true });
 });

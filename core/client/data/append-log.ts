@@ -33,7 +33,7 @@ import { isRefusal, lostOf, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { cancellableIterator } from './cancellable-iterator.ts';
+import { cancellableItems } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
 import { openAtLast } from './last-records.ts';
@@ -177,27 +177,27 @@ export class AppendLogs {
     log: string | readonly string[],
     options: TailOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    return cancellableIterator(options?.signal, (signal) => this.#tail(log, options, signal));
+    return cancellableItems(options?.signal, (signal) => this.#tail(log, options, signal));
   }
 
   async *#tail(
     log: string | readonly string[],
     options: TailOptions,
     signal: AbortSignal,
-  ): AsyncGenerator<LogRecord, void, undefined> {
+  ): AsyncGenerator<readonly LogRecord[], void, undefined> {
     const logs: readonly string[] = Array.isArray(log) ? [...new Set(log)] : [log];
     const ended = new AbortController();
     const pagesSignal = logs.length === 1 ? signal : AbortSignal.any([signal, ended.signal]);
     try {
       const { sources, limit } = await this.#sources(logs, options, pagesSignal);
       const pages = sources.length === 1 ? sources[0] : mergeByTime(sources, options.reverse === true);
-      let count = 0;
+      let remaining = limit;
       for await (const { records } of pages ?? []) {
-        for (const record of records) {
-          signal.throwIfAborted();
-          yield record;
-          if (++count === limit) return;
-        }
+        if (records.length === 0) continue;
+        signal.throwIfAborted();
+        yield records.slice(0, remaining);
+        remaining -= records.length;
+        if (remaining <= 0) return;
       }
     } finally {
       if (logs.length > 1) ended.abort();

@@ -61,3 +61,54 @@ export function cancellableIterator<T>(
     },
   };
 }
+
+/**
+ * Like `cancellableIterator`, over the items of the batches that `run` yields, none of which may be empty. A step of a
+ * generator costs more than a small record, so only a new batch takes one.
+ */
+export function cancellableItems<T>(
+  callerSignal: AbortSignal | undefined,
+  run: (signal: AbortSignal) => Iterator<readonly T[]>,
+): Iterator<T> {
+  const batches = cancellableIterator(callerSignal, run);
+  let batch: readonly T[] = [];
+  let at = 0;
+  let isEnded = false;
+  let pending: Promise<unknown> | null = null;
+  const end = async (step: Promise<unknown>): Promise<IteratorResult<T, void>> => {
+    isEnded = true;
+    await step;
+    return { done: true, value: undefined };
+  };
+  const next = (): Promise<IteratorResult<T, void>> => {
+    // Calls that overlap get their items in order, as from a generator.
+    if (pending !== null) return pending.then(next, next);
+    if (at < batch.length && !isEnded)
+      return callerSignal?.aborted
+        ? end(batches.throw(callerSignal.reason))
+        : Promise.resolve({ done: false, value: batch[at++] as T });
+    const step = batches
+      .next()
+      .then((result): IteratorResult<T, void> => {
+        if (result.done) return result;
+        [batch, at] = [result.value, 1];
+        return { done: false, value: batch[0] as T };
+      })
+      .finally(() => {
+        pending = null;
+      });
+    pending = step;
+    return step;
+  };
+  return {
+    next,
+    return: (value) => end(batches.return(value)),
+    throw: (error) => end(batches.throw(error)),
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+    async [Symbol.asyncDispose]() {
+      await this.return();
+    },
+  };
+}

@@ -88,7 +88,7 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
 
 test('Watch: forgets the report of a run that has since reported to another agent', (t) => {
   const clock = new ManualClock(0);
-  const latestReports = [];
+  const latestReports: object[] = [];
   const watch = new Watch({
     node: 'n1',
     clock,
