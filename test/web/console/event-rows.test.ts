@@ -90,11 +90,11 @@ test('describeEvent: names the client of a fenced write, its token, and the curr
     describeEvent({ ...refused(1, '').happening, late: { ...late, ...changes } });
   t.is(
     words({}),
-    'A stale write by backup.sh with token 2,466 was rejected: alice holds “files” with token 2,467.',
+    'A stale write by backup.sh with token 2,466 was rejected: alice held “files” with token 2,467.',
   );
   t.is(
     words({ currentToken: null }),
-    'A stale write by backup.sh with token 2,466 was rejected: no client holds “files” now.',
+    'A stale write by backup.sh with token 2,466 was rejected: no client held “files”.',
   );
 });
 

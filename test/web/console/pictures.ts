@@ -115,11 +115,11 @@ async function takeDataPages(page: Page, client: Client): Promise<void> {
   await follow('doors');
   await page.getByText('02 8a').waitFor();
   await page.getByRole('cell', { name: 'archiver' }).waitFor();
-  await take(page, 'logs', 480);
+  await take(page, 'logs', 720);
   await openPage(page, 'Logs');
   await follow('demo-greenhouse');
   await page.getByRole('region', { name: 'Values' }).getByText('following').waitFor();
-  await take(page, 'plot', 600);
+  await take(page, 'plot');
   await openPage(page, 'Locks');
   await follow('backup');
   await page.getByRole('table', { name: 'Queue' }).getByText('pi3').waitFor();

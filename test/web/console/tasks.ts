@@ -113,7 +113,7 @@ async function lock({ t, user, open, picture }: Visit): Promise<void> {
   ]);
   await user.sees([
     '#locks',
-    'A stale write by loop.py with token 2,466 was rejected: alice holds “files” with token 2,467.',
+    'A stale write by loop.py with token 2,466 was rejected: alice held “files” with token 2,467.',
   ]);
   await user.click(button('Pause the holder'));
   await user.sees(answer('is paused for longer than its lease'));

@@ -9,10 +9,10 @@ const LAB_SCENARIO_NAME = 'lab';
 
 const quoted = (name: string): string => `“${name}”`;
 
-/** Describes the lock's current holder. */
+/** Describes the lock's holder at the time of the event, which stays on the page after that has changed. */
 function describeHolder({ lock, currentToken, currentClient }: StaleHolderView): string {
-  if (currentToken === null) return `no client holds ${quoted(lock)} now`;
-  return `${currentClient ?? 'another client'} holds ${quoted(lock)} with token ${formatCount(currentToken)}`;
+  if (currentToken === null) return `no client held ${quoted(lock)}`;
+  return `${currentClient ?? 'another client'} held ${quoted(lock)} with token ${formatCount(currentToken)}`;
 }
 
 /** Describes a fenced write: the client, its stale fencing token, and the current token. */
