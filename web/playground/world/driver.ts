@@ -180,7 +180,9 @@ export class SeedDriver implements Driver {
   act(): void {}
 }
 
+/** A scheduled fault is logged as JSON, and one that a scenario injects as a phrase. */
 function describeFault(text: string): string {
+  if (!text.startsWith('{')) return `fault: ${text}`;
   const fault = JSON.parse(text) as { readonly kind: string; readonly forMs: number; readonly at: unknown };
   const where = typeof fault.at === 'string' ? ` at ${fault.at}` : '';
   return `fault: ${fault.kind}${where} for ${fault.forMs} ms`;
