@@ -132,7 +132,10 @@ test('package: the units behave when installed, configured, killed, frozen, misc
     for file in server.json agent.token; do iconv -t UTF-16 $file >~/draft; cat ~/draft >$file; done`);
   const migrated = await run('/var/lib/dpkg/info/bramble.postinst configure 0.15.0 2>&1');
   t.is(migrated.match(/kept the original/g)?.length, 3);
-  t.is(await run('stat --format "%U %a" /etc/bramble/cluster.key*'), 'bramble 600\n'.repeat(2));
+  t.is(
+    await run('stat --format "%U %a" /etc/bramble/cluster.key /etc/bramble/*-originals/cluster.key'),
+    'bramble 600\n'.repeat(2),
+  );
   await run('systemctl restart bramble bramble-agent');
   t.is(await run(`${client} kv get greeting`), 'hello\n');
 

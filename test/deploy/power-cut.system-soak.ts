@@ -39,7 +39,10 @@ const stepsWith = (address: string): (readonly [command: string, preparation?: s
   ['dpkg --install ~pi/bramble.deb'],
   // dpkg itself would remove that empty folder after the package's last script, without a sync.
   ['dpkg --purge bramble', 'touch /etc/needrestart/conf.d/own.conf'],
-  ['bramble init --restore /srv/backups/bramble/*.backup', 'dpkg --install ~pi/bramble.deb'],
+  [
+    'bramble init --restore $(ls /srv/backups/bramble/*.backup | tail -n 1)',
+    'dpkg --install ~pi/bramble.deb',
+  ],
 ];
 
 test("a power cut just after a command would change none of the node's files", async (t) => {
