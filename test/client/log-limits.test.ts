@@ -55,7 +55,8 @@ test('read refuses too many records without fetching them', async (t) => {
 
 test('read without a limit ends although the log grows faster than it is read', async (t) => {
   let count = 0;
-  t.is((await logsWith(() => (count += 30), 1).logs.read('l')).records.length, 30);
+  const result = await logsWith(() => (count += 30), 1).logs.read('l');
+  t.like(result, { records: { length: 30 }, next: 30, count: 30 });
 });
 
 test('tail ends at its limit, also if it follows', async (t) => {

@@ -51,7 +51,7 @@ export interface ReadResult {
   readonly next: number;
   /** Like `next`, but also identifies the log. A read from it fails if the log was deleted and recreated. */
   readonly cursor: string;
-  /** The log's next offset at the time of the last read. */
+  /** The log's next offset at a moment during the read. `next` has reached it if the read is whole. */
   readonly count: number;
   /**
    * Present if a read with only `until` has skipped this many records that may be in its period. They have no time,
@@ -145,8 +145,10 @@ export class AppendLogs {
           period === null && !reverse ? Math.max(0, Math.min(end - next, limit - records.length)) : 0;
         checkReadSize(bytes + pendingCount * RECORD_OVERHEAD_BYTES, action);
       }
+      // A whole read must not look partial because the log has grown since its first page.
+      const reportedCount = next >= end ? Math.min(count, next) : count;
       if (page.length === 0 || records.length >= limit || next >= end || pages.isAtEnd)
-        return { records, next, cursor, count, ...(untimed > 0 && { untimed }) };
+        return { records, next, cursor, count: reportedCount, ...(untimed > 0 && { untimed }) };
     }
   }
 

@@ -60,8 +60,7 @@ const inPeriod = (records: readonly LogRecord[], { since = 0, until = Number.POS
 
 /** Reads a log, and returns how to find out later where it begins. That fails if the log is recreated meanwhile. */
 async function readWhole({ client }: User, log: string) {
-  // The read ends where the log ended at its first page, whereas its `count` is that of its last page.
-  const { records, cursor, next: count } = await client.read(log);
+  const { records, cursor, count } = await client.read(log);
   const from = `0@${parseCursor(cursor).identity}`;
   const start = async () => (await client.read(log, { from, limit: 0, onGap: () => {} })).next;
   return { log, records, cursor, count, start };
