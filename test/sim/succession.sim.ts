@@ -291,7 +291,8 @@ for (const [what, begin] of Object.entries(OUTAGES))
           await a.members.transferLeader(weak[0]!.node);
           const leaders: (string | undefined)[] = [];
           for (let count = 0; count < 10; count++) {
-            for (let writes = 0; writes < 3; writes++, await pause(1_000)) await a.kv.put('key', 'value');
+            // A trickle would leave the cluster idle, and its leader would then outlast the shorter outage.
+            for (let writes = 0; writes < 30; writes++, await pause(100)) await a.kv.put('key', 'value');
             const end = begin(weak[count % 2]!, cluster);
             await pause(forMs).then(end);
             await pause(1_000);
