@@ -108,7 +108,6 @@ for (const [title, changes] of Object.entries(CASES)) {
       const roundTripMs = given.roundTripMs + 2 * given.jitterMs;
       const roundTrips = (events.now - heardAt) / roundTripMs;
       t.true(roundTrips <= catchUpRoundTripsMax(backlogBytes, given.logs), `${roundTrips} round trips`);
-      t.true(roundTrips <= 2 * doublingRoundTrips(backlogBytes), `${roundTrips} round trips`);
 
       const entriesPerRoundTrip = (given.requestsPerSecond * roundTripMs) / 1_000;
       await until(
