@@ -201,10 +201,9 @@ test('the README’s verdict follows from the stored results', (t) => {
   const stored = JSON.parse(readFileSync(RESULTS_FILE, 'utf8'));
   const verdict = /^## Performance\n\n(.*)/m.exec(readFileSync(README_FILE, 'utf8'))![1];
   const clauses: string[] = [];
-  let others: readonly ('etcd' | 'NATS')[] = ['etcd', 'NATS'];
   function claim(clause: string, than: 'higher' | 'lower', id: string, ...metrics: Metric[]): void {
     clauses.push(clause);
-    for (const other of others)
+    for (const other of ['etcd', 'NATS'] as const)
       for (const metric of metrics) {
         const ratio = figure(stored, 'bramble', { id, metric }) / figure(stored, other, { id, metric });
         t.true((than === 'higher' ? ratio : 1 / ratio) > CLEAR_FACTOR, `${clause} (${other}: ${ratio})`);
@@ -212,12 +211,11 @@ test('the README’s verdict follows from the stored results', (t) => {
   }
   claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
-  claim('It is behind both in that it responds later at a low rate,', 'higher', 'append-paced', 'p50Ms');
+  claim('It is behind both elsewhere: it appends', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
+  claim('and reads large records more slowly,', 'lower', largeRows(stored).reads, 'megabytesPerSecond');
+  claim('responds later at a low rate,', 'higher', 'append-paced', 'p50Ms');
   claim('takes longer for a backup,', 'higher', 'backup', 'durationMs');
   claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
-  others = ['NATS'];
-  claim('NATS also appends', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
-  claim('and reads large records faster.', 'lower', largeRows(stored).reads, 'megabytesPerSecond');
   t.is(verdict, clauses.join(' '));
 });
 
