@@ -30,6 +30,8 @@ export class StallMeter {
   #settlesAtMs = Number.NEGATIVE_INFINITY;
   #previous: { readonly view: Observed; readonly atMs: number } | null = null;
   #lastWriteAtMs: number | null = null;
+  /** The nodes whose server has been seen running. */
+  readonly #started = new Set<string>();
   /** The last noticeable gap that belongs to no measurement. The agents may yet observe its cause. */
   #strayGap: Period | null = null;
   #longestGap: Period | null = null;
@@ -46,9 +48,11 @@ export class StallMeter {
     const previous = this.#previous;
     const previousAtMs = previous?.atMs ?? nowMs;
     this.#previous = { view, atMs: nowMs };
-    // Before the first write, the cluster is still starting.
+    for (const { id, role } of view.nodes) if (role !== 'unknown') this.#started.add(id);
+    // Before the first write, the cluster is still starting. Its last server may start even later.
     const troubles = troublesIn(view, previous?.view ?? null).filter(
-      ({ type }) => type === 'fault' || this.#lastWriteAtMs !== null,
+      ({ type, id }) =>
+        type === 'fault' || (this.#lastWriteAtMs !== null && (type !== 'silence' || this.#started.has(id))),
     );
     const isNewOutage = ({ type, id }: Trouble): boolean =>
       (type === 'silence' || type === 'leader-loss') && this.#troubles.get(id)?.toMs !== previousAtMs;

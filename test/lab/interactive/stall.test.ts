@@ -111,3 +111,15 @@ test('StallMeter: names only the causes that can explain a stall', (t) => {
   const lostAgent = nodeView('n3', { role: 'unknown', health: 'agent not responding' });
   t.deepEqual(measure([7, 7], during([], clusterView({ nodes: [nodeView('n1'), lostAgent] }))), []);
 });
+
+test('StallMeter: a server that starts after the first write is no outage', (t) => {
+  const meter = new StallMeter();
+  const nodes = [nodeView('n1'), nodeView('n2'), nodeView('n3', { role: 'unknown' })];
+  meter.recordWrite(0);
+  meter.observe(clusterView({ nodes }), 50);
+  for (let atMs = 100; atMs <= 8_000; atMs += 100) {
+    meter.observe(clusterView(), atMs);
+    meter.recordWrite(atMs);
+  }
+  t.is(meter.last, null);
+});
