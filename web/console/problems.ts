@@ -10,7 +10,9 @@ import { effectiveLeader, isStopped, serverState } from './panels/server-state.t
 export const TONES = { ok: 'good', warning: 'warning', failure: 'bad' } as const;
 const IN_SUMMARY_MAX = 3;
 
-export const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+/** A command keeps its spelling, because the reader types it. */
+export const sentence = (text: string): string =>
+  /^(?:sudo|bramble) /.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /** The rows of the console's list, the worst first. */
 export const problemRows = ({ problems = [] }: Pick<ClusterView, 'problems'>): Problem[] =>

@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { ClusterView } from '../../../agent/api.ts';
 import { pauseAfter } from '../../../web/console/pages/pacing.ts';
-import { healthOf, problemRows, summarize } from '../../../web/console/problems.ts';
+import { healthOf, problemRows, sentence, summarize } from '../../../web/console/problems.ts';
 import { clusterView, faultView, nodeView, problemView } from '../../support/cluster-view.ts';
 
 function summary(changes: Partial<ClusterView>): string {
@@ -69,4 +69,10 @@ test('pauseAfter: backs off for repeated slow responses, but not for one', (t) =
     ],
     [500, 500, 8_000, 30_000],
   );
+});
+
+test('a remedy begins with a capital letter, unless it begins with a command', (t) => {
+  t.is(sentence('replace the card'), 'Replace the card');
+  for (const remedy of ['bramble status shows why', 'sudo bramble doctor shows how'])
+    t.is(sentence(remedy), remedy);
 });
