@@ -82,3 +82,23 @@ test.serial('rollback.yml: refuses once the cluster version was raised', async (
   t.regex(await refusal('rollback.yml'), new RegExp(`was raised.* supports only ${CLUSTER_VERSION},`));
   t.is(await installed(), '99.0.0');
 });
+
+test.serial(
+  'upgrade.yml and site.yml refuse the previous release after the raise, even by force',
+  async (t) => {
+    const { bed, node, deployment } = setUp();
+    const blank = bed.node(2);
+    await bed.start(blank);
+    // The old package stands for the previous release, whose number a checkout keeps until the next one.
+    const variables = [
+      '-e',
+      `bramble_version=${OLD} bramble_oldest_version=${OLD} bramble_force_restart=true`,
+    ];
+    const cause = /supports only cluster version \d+\. The cluster version was raised/;
+    t.regex(await refusal('upgrade.yml', ...variables), cause);
+    t.is(await installed(), '99.0.0');
+    deployment.describe([node, blank], { prometheus: false });
+    t.regex(await refusal('site.yml', ...variables), cause);
+    t.is(await bed.on(blank, 'command -v bramble; true'), '');
+  },
+);

@@ -14,5 +14,6 @@
 - name: Record the cluster version
   ansible.builtin.set_fact:
     bramble_versions: >-
-      {{ bramble_nodes | map('extract', hostvars, 'bramble_version_query') | selectattr('rc', 'eq', 0) | map(attribute='stdout')
+      {{ bramble_nodes | map('extract', hostvars) | selectattr('bramble_version_query', 'defined')
+         | map(attribute='bramble_version_query') | selectattr('rc', 'eq', 0) | map(attribute='stdout')
          | map('from_json') | selectattr('version') | first | default({'version': none, 'supported': {}}) }}

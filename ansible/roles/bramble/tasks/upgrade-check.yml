@@ -15,6 +15,10 @@
   vars:
     bramble_all: "{{ bramble_nodes | map('extract', hostvars, 'bramble_found') | list }}"
 
+- name: Read the cluster version if the previous release is to be installed
+  ansible.builtin.include_tasks: cluster-version.yml
+  when: bramble_package_version == bramble_oldest_version
+
 # The check runs the program before apt has installed the package's dependencies.
 - name: Install the library that the program needs
   ansible.builtin.include_role:
@@ -30,7 +34,7 @@
   when: bramble_needs_package | default(false) and bramble_found.build != bramble_build and bramble_is_new_enough
   check_mode: false
   vars:
-    bramble_is_new_enough: "{{ bramble_package_version is version(bramble_oldest_version, '>=') }}"
+    bramble_is_new_enough: "{{ bramble_package_version is version(bramble_oldest_version, '>=') and not bramble_is_raised_past_package }}"
   block:
     - name: Copy the package for the check
       ansible.builtin.copy:
@@ -87,6 +91,10 @@
         text: >-
           bramble_version is {{ bramble_package_version }}, but these playbooks install only {{ bramble_oldest_version }} or later.
           Delete the variable to install {{ bramble_own_version }}.
+      - applies: "{{ bramble_installs and bramble_is_raised_past_package }}"
+        text: >-
+          bramble_version is {{ bramble_package_version }}, which supports only cluster version {{ bramble_cluster_version_min }}. The
+          cluster version was raised, so its server would refuse to start. Delete the variable to install {{ bramble_own_version }}.
       - applies: "{{ bramble_trial_result.rc | default(0) != 0 }}"
         text: >-
           The program of {{ bramble_package | basename }} cannot check the node: {{ bramble_trial_result.stderr | default('') }}

@@ -37,8 +37,11 @@ bramble_program: bramble
 
 # The previous release. These playbooks manage no older one, and a rolling upgrade begins at it.
 bramble_oldest_version: 0.16.0
-# The lowest cluster version at which the program serves.
+# The lowest cluster version at which the program serves, which is also the highest that the previous release supports.
 bramble_cluster_version_min: 6
+bramble_is_raised_past_package: >-
+  {{ bramble_package_version == bramble_oldest_version and bramble_package_version != bramble_own_version
+     and bramble_versions.version | int > bramble_cluster_version_min }}
 
 bramble_nodes: "{{ groups[bramble_group] | default([]) }}"
 bramble_ids: >-
