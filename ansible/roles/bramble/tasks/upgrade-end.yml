@@ -13,5 +13,6 @@
     bramble_supported: "{{ bramble_versions.supported.values() | select | min | default(0) }}"
     bramble_lines:
       - The cluster is at version {{ bramble_versions.version }}, and its servers support version {{ bramble_supported }}.
-      - "To enable the fixes and features that need it, run on a node: sudo bramble cluster-version raise"
+      - First run site.yml, which installs the new dashboards and alert rules.
+      - "Then, to enable the fixes and features that need the new version, run on a node: sudo bramble cluster-version raise"
       - That cannot be undone, and ends the possibility of rollback.yml.
