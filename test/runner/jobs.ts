@@ -72,7 +72,8 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
   const job: Job = {
     name,
     seconds: secondsOf(name),
-    weight: needsRoot && !WAITING.includes(name) ? CAPACITY_PER_CORE : 1,
+    // System and soak tests keep many processes busy. Four at once would starve a test that computes in one process.
+    weight: (needsRoot || kind === 'soak') && !WAITING.includes(name) ? CAPACITY_PER_CORE : 1,
     command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
     ...(kind === 'soak' && { environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } }),
     ...(kind === 'system-soak' && { after: PREPARE.name }),

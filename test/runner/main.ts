@@ -21,7 +21,7 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
 
   -m, --match TITLE    only tests with this title; * matches any characters
   -v, --verbose        print every test and its log; the default for a single file
-  -c, --concurrency N  how many processes run at a time; a system test counts as two
+  -c, --concurrency N  how many processes run at a time; a system or soak test counts as two
       --tier LIST      tiers (quick, ci, long) or kinds (${Object.keys(KINDS).join(', ')})
       --shard K/N      only the Kth of N parts of about equal time
       --checks         also run lint and types, unless an area or a file is named

@@ -47,7 +47,8 @@ const timed = (name: string, seconds: number) => ({
 test('inStartOrder: starts background jobs, then the heaviest, and the longest among equals', (t) => {
   const jobs = [
     timed('a.integration.ts', 5),
-    timed('b.soak.ts', 900),
+    timed('b.integration.ts', 900),
+    timed('c.soak.ts', 30),
     timed('c.system.ts', 60),
     timed('test/sim/d.sim.ts', 1),
   ];
