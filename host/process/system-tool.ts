@@ -28,7 +28,9 @@ export function tryTool(
       const problem = error === null ? null : stderr.trim() || error.message.trim();
       resolve({ stdout, problem, isLate: child.killed });
     });
-    const timer = timeoutMs > 0 ? setTimeout(() => child.kill('SIGINT'), timeoutMs) : undefined;
+    // The immediate lets the event loop learn of an exit, even if this process was stalled.
+    const interrupt = () => setImmediate(() => child.kill('SIGINT'));
+    const timer = timeoutMs > 0 ? setTimeout(interrupt, timeoutMs) : undefined;
     // Node throws some errors of the start, such as ENOMEM and EIO, and passes the others to the callback.
   }).catch(({ message }: Error) => ({ stdout: '', problem: message }));
 }

@@ -126,9 +126,11 @@ export function runCheck(
       resolve(failure && { output: lastLine, ...failure });
     };
     // A process that is blocked on a disk may never exit, so the timeout does not wait for that.
-    const timer = setTimeout(finish, timeoutMs, {
-      cause: `did not finish within ${formatDuration(timeoutMs)}`,
-    });
+    const giveUp = (): void => {
+      if (child.exitCode === null) finish({ cause: `did not finish within ${formatDuration(timeoutMs)}` });
+    };
+    // The immediate lets the event loop learn of an exit, even if this process was stalled.
+    const timer = setTimeout(() => setImmediate(giveUp), timeoutMs);
     signal.addEventListener('abort', kill);
     child.on('error', (error) => finish(notStarted(error)));
     child.on('exit', (code, killedBy) =>
