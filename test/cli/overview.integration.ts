@@ -12,12 +12,16 @@ import {
   type TestServer,
 } from '../support/processes.ts';
 
-/** `script` gives the command a terminal. */
+/** A line of progress, which a slow command shows and then erases. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the sequence that erases a line begins with ESC
+const ERASED = /.*\r\x1b\[K/g;
+
+/** Returns what stays on the screen. `script` gives the command a terminal. */
 async function onTerminal(t: Teardown, { environment }: TestServer, words: string): Promise<string> {
   const args = ['-qec', `${process.execPath} ${ENTRY} ${words}`, '/dev/null'];
   const { stdout } = await startProgram(t, 'script', args, { environment: { ...environment, NO_COLOR: '1' } })
     .ended;
-  return String(stdout).replaceAll('\r', '');
+  return String(stdout).replaceAll(ERASED, '').replaceAll('\r', '');
 }
 
 test('status and doctor name what runs where and write nothing, and only a terminal gets the new layout', async (t) => {
