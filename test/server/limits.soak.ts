@@ -15,6 +15,8 @@ import type { Probed } from './limits/probe.ts';
 import { LARGE_VALUES, LOADS, nameOf, STATES, writeLog, writeState } from './limits/states.ts';
 
 const PEAK_MB_MAX = 600;
+/** Each report renews this timeout, so that it ends a phase that hangs, and not a test on a slow machine. */
+const PHASE_MS_MAX = 900_000;
 const run = {
   environment: { NODE_OPTIONS: `--import ${new URL('limits/probe.ts', import.meta.url)}` },
   // On a busy machine, loading the largest state and replaying the longest log take more than a minute.
@@ -92,6 +94,7 @@ class Bench {
       figures.push(`${member.id}${member === leader ? ' (leader)' : ''} ${peakMb} MB, ${stallMs} ms`);
     }
     this.#t.log(`${phase}: ${figures.join('; ')}`);
+    this.#t.timeout(PHASE_MS_MAX);
   }
 
   async metric({ id }: Member, name: string): Promise<number> {
@@ -126,7 +129,7 @@ class Bench {
 for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency keys'] as const) {
   const declare: typeof measurement = name === 'values' ? test.serial : measurement;
   declare(`${name}: memory during backups and while a follower installs a snapshot`, async (t) => {
-    t.timeout(900_000);
+    t.timeout(PHASE_MS_MAX);
     const bench = await Bench.start(t, name);
     const { client } = bench;
     await bench.report('start');
@@ -145,7 +148,7 @@ for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency
 }
 
 measurement('values: tiny writes cause no snapshot, and a restart replays them', async (t) => {
-  t.timeout(900_000);
+  t.timeout(PHASE_MS_MAX);
   const writes = Number(process.env.BRAMBLE_TEST_WRITES ?? 110_000);
   const bench = await Bench.start(t, 'values');
   const { client, cluster } = bench;
@@ -174,7 +177,7 @@ measurement('values: tiny writes cause no snapshot, and a restart replays them',
 
 /** A single stopped server with this state. `restart` prints what its start takes. */
 async function stoppedServer(t: ExecutionContext, name: keyof typeof STATES) {
-  t.timeout(900_000);
+  t.timeout(PHASE_MS_MAX);
   const cluster = await Cluster.start(t, 1, { run });
   const [server] = cluster.members as [Member];
   await cluster.stop(server);
@@ -238,7 +241,7 @@ measurement(
 );
 
 measurement('all limits: three servers answer, are backed up, and take a follower back', async (t) => {
-  t.timeout(900_000);
+  t.timeout(PHASE_MS_MAX);
   const bench = await Bench.start(t, 'all limits');
   await bench.report('start');
   await bench.backUp(1);

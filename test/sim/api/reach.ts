@@ -76,6 +76,14 @@ function methodsOf(api: object): (string | symbol)[] {
   return Reflect.ownKeys(owner).filter((key) => key !== 'constructor' && isMethod(key));
 }
 
+interface Search {
+  readonly seedsMin: number;
+  readonly seedsMax: number;
+  readonly isUseful?: (seed: number) => boolean;
+  /** Called before each seed that runs. */
+  readonly onSeed?: () => void;
+}
+
 export class Coverage {
   /** Each call of the library as `client.kv.put`, and each option as `client.kv.put ttlMs`. */
   readonly offered = new Set<string>([
@@ -94,16 +102,13 @@ export class Coverage {
   /** Runs seeds from 1 on until `missing` returns nothing, and at least `seedsMin`. Returns the last seed. */
   async run(
     missing: () => readonly string[],
-    {
-      seedsMin,
-      seedsMax,
-      isUseful,
-    }: { seedsMin: number; seedsMax: number; isUseful?: (seed: number) => boolean },
+    { seedsMin, seedsMax, isUseful, onSeed }: Search,
   ): Promise<number> {
     let seed = 0;
     while (seed < seedsMin || (seed < seedsMax && missing().length > 0)) {
       seed += 1;
       if (isUseful?.(seed) === false) continue;
+      onSeed?.();
       const { failure } = await runApiSeed(seed, { observer: this.observer });
       if (failure !== null) throw new Error(`npm run sim -- --api --seed ${seed} fails ${failure}`);
     }
