@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { ROOT } from './compile-cache.ts';
-import { KINDS, kindOf } from './kinds.ts';
+import { KINDS, type Kind, kindOf } from './kinds.ts';
 import type { Schedulable } from './schedule.ts';
 import type { Group } from './select.ts';
 import { readTimes, TABLE } from './times.ts';
@@ -33,6 +33,9 @@ export const WAITING = [
 
 /** The simulator has no real clock, so these use the time that the other tests leave. */
 const SIMULATED = /^test\/sim\/.*\.(?:sim|soak)\.ts$/;
+
+/** These start after all others and in this order, so that a release does not take hours to find a quick failure. */
+const LATE_KINDS: readonly Kind[] = ['soak', 'system-soak'];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -82,13 +85,16 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
 }
 
 /**
- * Background jobs start first. The heaviest follow, because a heavy job that waits for a light one to end leaves a part
- * of the capacity unused. Among equals, the longest start first, so that none runs alone at the end.
+ * Background jobs start first, and the late kinds last. Otherwise the heaviest come first, because a heavy job that
+ * waits for a light one to end leaves a part of the capacity unused. Among equals, the longest start first, so that none
+ * runs alone at the end.
  */
 export function inStartOrder(jobs: readonly Job[]): Job[] {
+  const lateness = ({ name }: Job): number => LATE_KINDS.indexOf(kindOf(name) ?? 'test');
   return jobs.toSorted(
     (left, right) =>
       Number(right.isBackground ?? false) - Number(left.isBackground ?? false) ||
+      lateness(left) - lateness(right) ||
       right.weight - left.weight ||
       right.seconds - left.seconds,
   );

@@ -44,11 +44,12 @@ const timed = (name: string, seconds: number) => ({
   seconds,
 });
 
-test('inStartOrder: starts background jobs, then the heaviest, and the longest among equals', (t) => {
+test('inStartOrder: starts background jobs, then the heaviest and the longest, but the long tier last', (t) => {
   const jobs = [
+    timed('c.system-soak.ts', 1_000),
+    timed('c.soak.ts', 30),
     timed('a.integration.ts', 5),
     timed('b.integration.ts', 900),
-    timed('c.soak.ts', 30),
     timed('c.system.ts', 60),
     timed('test/sim/d.sim.ts', 1),
   ];
