@@ -35,6 +35,20 @@ async function openSite(
   return { url: await listen(), otherUrl: await listen() };
 }
 
+test('site: a page links to older posts only if there are any', async (t) => {
+  const ann = new Visitor((await openSite(t)).url);
+  await ann.register('ann');
+  for (let number = 0; number < ALL_POSTS.limit; number++) await ann.send('/post', { text: `${number}` });
+  const full = await ann.open('/everyone');
+  t.is(postsOn(full).length, ALL_POSTS.limit);
+  t.notRegex(full.text, /Older posts/);
+  await ann.send('/post', { text: 'one more' });
+  const first = await ann.open('/everyone');
+  t.is(postsOn(first).length, ALL_POSTS.limit);
+  t.regex(first.text, /href="\?before=1">Older posts/);
+  t.deepEqual(postsOn(await ann.open('/everyone?before=1')), ['0']);
+});
+
 test('site: a feed has the posts of the authors that the visitor follows, and no others', async (t) => {
   const { url } = await openSite(t);
   const [ann, bob, cid] = [new Visitor(url), new Visitor(url), new Visitor(url)];

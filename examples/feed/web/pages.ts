@@ -82,7 +82,7 @@ export function article({ id, author, text, at }: PublicPost): Html {
 
 export interface Posts {
   readonly posts: readonly PublicPost[];
-  /** Whether there may be older posts. */
+  /** Whether there are older posts. */
   readonly hasMore: boolean;
   /** The URL of the event stream for new posts, or null on a page of older posts. */
   readonly liveUrl: string | null;

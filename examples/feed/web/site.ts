@@ -195,10 +195,12 @@ class RequestHandler {
 
   async #list(selection: Partial<Selection>, source: string, empty: Html): Promise<Html> {
     const before = parsePostId(this.#visit.query.get('before'));
-    const { posts } = await this.#options.posts.read({ ...ALL_POSTS, ...selection, before });
+    // One more post than a page shows tells whether there is an older page.
+    const limit = ALL_POSTS.limit + 1;
+    const { posts } = await this.#options.posts.read({ ...ALL_POSTS, ...selection, before, limit });
     return postList({
-      posts,
-      hasMore: posts.length === ALL_POSTS.limit,
+      posts: posts.slice(0, ALL_POSTS.limit),
+      hasMore: posts.length === limit,
       liveUrl: before > 0 ? null : `/live?of=${source}`,
       empty,
     });
