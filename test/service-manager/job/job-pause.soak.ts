@@ -119,6 +119,8 @@ for (const [victim, signal] of [
     const { wrapper, watcher, pids } = await pausedElection(t, `${victim}-${signal}`);
     process.kill(victim === 'wrapper' ? wrapper.pid : watcher, signal);
     await gone(pids);
+    // The wrapper kills a stopped watcher only after the job. Until then, the teardown must not kill the wrapper.
+    t.is((await wrapper.ended).code, victim === 'wrapper' ? null : 75);
   });
 }
 
